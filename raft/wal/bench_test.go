@@ -11,56 +11,71 @@ import (
 	"dbdb/raft/wal"
 )
 
-// BenchmarkAppend writes and syncs one entry at a time, on a real disk.
+// These benchmarks use the real file system.
+
+// BenchmarkAppend writes and syncs one entry at a time.
 func BenchmarkAppend(b *testing.B) {
-	for _, size := range []int{128, 4 << 10, 64 << 10} {
+	for _, size := range []int{128, 4 * kibibyte, 64 * kibibyte} {
 		b.Run(fmt.Sprintf("%dB", size), func(b *testing.B) {
-			d, err := wal.Open(wal.OS{}, b.TempDir(), wal.Options{Node: "node1"})
-			require.NoError(b, err)
+			dir := openWithDefaults(b, b.TempDir())
+			next := entry{index: 1, term: 1, size: size}.build()
 			b.SetBytes(int64(size))
 			b.ReportAllocs()
-			e := entry(1, 1, size)
+
 			for b.Loop() {
-				if err := d.Log().Save(raft.Save{Term: 1, VotedFor: "node1.01020304", Entries: []raft.Entry{e}}); err != nil {
+				save := raft.Save{Term: 1, VotedFor: "node1.01020304", Entries: []raft.Entry{next}}
+				if err := dir.Log().Save(save); err != nil {
 					b.Fatal(err)
 				}
-				e.Index++
+				next.Index++
 			}
-			require.NoError(b, d.Close())
+
+			require.NoError(b, dir.Close())
 		})
 	}
 }
 
-// BenchmarkRestart opens a log of a million entries of 32 bytes, 10 in a frame.
+// BenchmarkRestart measures the time and the memory that it takes to recover a long log of small entries.
 func BenchmarkRestart(b *testing.B) {
-	const total, batch = 1_000_000, 10
-	dir := b.TempDir()
-	d, err := wal.Open(wal.OS{}, dir, wal.Options{Node: "node1"})
-	require.NoError(b, err)
-	write := wal.NoSync(d.Log())
-	for i := raft.Index(1); i <= total; i += batch {
-		s := raft.Save{Term: 1, VotedFor: "node1.01020304"}
-		for k := range raft.Index(batch) {
-			s.Entries = append(s.Entries, entry(i+k, 1, 32))
+	const totalEntries, entriesPerFrame = 1_000_000, 10
+	dirPath := b.TempDir()
+	writer := openWithDefaults(b, dirPath)
+	for first := raft.Index(1); first <= totalEntries; first += entriesPerFrame {
+		save := raft.Save{Term: 1, VotedFor: "node1.01020304"}
+		for k := range raft.Index(entriesPerFrame) {
+			save.Entries = append(save.Entries, entry{index: first + k, term: 1, size: 32}.build())
 		}
-		require.NoError(b, write(s))
+		require.NoError(b, wal.WriteAndSkipSync(writer.Log(), save))
 	}
-	require.NoError(b, d.Close())
+	require.NoError(b, writer.Close())
+
 	for b.Loop() {
-		d, err := wal.Open(wal.OS{}, dir, wal.Options{Node: "node1"})
-		require.NoError(b, err)
-		r := d.Log().Restored()
-		require.Len(b, r.Entries, total)
+		dir := openWithDefaults(b, dirPath)
+		restored := dir.Log().Restored()
+		require.Len(b, restored.Entries, totalEntries)
+
 		b.StopTimer()
-		require.NoError(b, d.Close())
-		d = nil
-		var peak, live runtime.MemStats
-		runtime.ReadMemStats(&peak)
-		runtime.GC()
-		runtime.ReadMemStats(&live)
-		b.ReportMetric(float64(peak.HeapSys-peak.HeapReleased)/(1<<20), "MiB-heap")
-		b.ReportMetric(float64(live.HeapAlloc)/(1<<20), "MiB-live")
-		runtime.KeepAlive(r)
+		require.NoError(b, dir.Close())
+		dir = nil // Only the restored state should count as live memory.
+		reportMemory(b)
+		runtime.KeepAlive(restored)
 		b.StartTimer()
 	}
+}
+
+func openWithDefaults(b *testing.B, dirPath string) *wal.Dir {
+	b.Helper()
+	dir, err := wal.Open(wal.OS{}, dirPath, wal.Options{Node: "node1"})
+	require.NoError(b, err)
+	return dir
+}
+
+// reportMemory reports the size of the heap, and how much of the heap survives a garbage collection.
+func reportMemory(b *testing.B) {
+	var beforeGC, afterGC runtime.MemStats
+	runtime.ReadMemStats(&beforeGC)
+	runtime.GC()
+	runtime.ReadMemStats(&afterGC)
+	b.ReportMetric(float64(beforeGC.HeapSys-beforeGC.HeapReleased)/mebibyte, "MiB-heap")
+	b.ReportMetric(float64(afterGC.HeapAlloc)/mebibyte, "MiB-live")
 }

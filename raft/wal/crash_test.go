@@ -2,6 +2,7 @@ package wal_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -11,159 +12,100 @@ import (
 	"dbdb/tests/simdisk"
 )
 
-var policies = map[simdisk.CrashPolicy]int{ // and how many seeds each gets
-	simdisk.LoseUnsynced: 2, simdisk.KeepPrefix: 2, simdisk.KeepSectors: 3, simdisk.KeepAll: 2, simdisk.KillProcess: 2,
+// This file tests the WAL's central promise: wherever a crash or an I/O error strikes, recovery restores every
+// Save that was acknowledged, and nothing that was never written. A Save is acknowledged when Log.Save returns nil.
+//
+// The tests repeat three steps, each time with the fault at a different disk operation:
+//
+//  1. runWorkload writes a fixed sequence of Saves until the fault stops it. It returns bounds on how much of the
+//     sequence the disk may hold.
+//  2. The simulated disk crashes. A crash policy decides which unsynced changes survive.
+//  3. requireRecoversWithin opens the directory, and checks that the restored state is within the bounds.
+
+// crashPolicies lists the crash policies, each with the number of random seeds that a power-cut test tries.
+var crashPolicies = []struct {
+	name   string
+	policy simdisk.CrashPolicy
+	seeds  uint64
+}{
+	{name: "LoseUnsynced", policy: simdisk.LoseUnsynced, seeds: 2},
+	{name: "KeepPrefix", policy: simdisk.KeepPrefix, seeds: 2},
+	{name: "KeepSectors", policy: simdisk.KeepSectors, seeds: 3},
+	{name: "KeepAll", policy: simdisk.KeepAll, seeds: 2},
+	{name: "KillProcess", policy: simdisk.KillProcess, seeds: 2},
 }
 
-// compacted makes a history with snapshots of all sorts: the server's own, and a leader's
-// that the log holds, that go beyond its end, and that contradict it.
-func compacted() *history {
-	h := newHistory()
-	h.next(1, 0, 4, 70)
-	h.next(1, 0, 3, 80)
-	h.snapshot(1, snapshotOf(5, 1), 3, 0, 0)
-	h.next(2, 0, 3, 70)
-	h.next(2, 9, 2, 80)
-	h.snapshot(4, snapshotOf(9, 2), 0, 1, 20)
-	h.snapshot(4, snapshotOf(15, 3), 0, 1, 150)
-	h.next(4, 0, 3, 70)
-	h.snapshot(6, snapshotOf(18, 5), 10, 0, 0)
-	h.next(6, 0, 2, 70)
-	h.snapshot(6, snapshotOf(20, 6), 0, 0, 0)
-	h.next(7, 0, 1, 10)
-	return h
+var crashWorkloads = map[string]*workload{
+	"without snapshots": workloadWithoutSnapshots,
+	"with snapshots":    workloadWithSnapshots,
 }
 
-func histories() map[string]*history {
-	return map[string]*history{"the log alone": several(9), "with snapshots": compacted()}
-}
+var workloadWithoutSnapshots = workloadOfLength(9)
 
-func TestHistoriesOfTheCrashTestsRollAndCompact(t *testing.T) {
-	disk := simdisk.New(scripted())
-	run(t, disk, several(9), done(0))
-	require.GreaterOrEqual(t, len(segments(disk)), 3)
-	disk = simdisk.New(scripted())
-	run(t, disk, compacted(), done(0))
-	require.NotContains(t, segments(disk), wal.SegmentName(dataDir, 4))
-	require.GreaterOrEqual(t, len(segments(disk)), 2)
-}
+// workloadWithSnapshots has snapshots that match the log, that lie beyond its end, and that conflict with it. Its
+// entries are so large that most of its Saves need a new segment.
+var workloadWithSnapshots = newWorkload(
+	// The server appends entries 1 to 7. It takes a snapshot, but keeps some of the covered entries.
+	step{term: 1, entries: 4, entrySize: 70},
+	step{term: 1, entries: 3, entrySize: 80},
+	step{term: 1, snapshot: snapshotAt(entry{index: 5, term: 1}), keepFrom: 3},
 
-// progress is how far a log came: to a Save, or to a stage between two.
-type progress struct {
-	acknowledged int
-	stage        stage // towards the next
-	attempted    int
-}
+	// The server appends entries 8 to 10, and replaces 9 and 10. One Save then has a new term, a snapshot and an entry.
+	step{term: 2, entries: 3, entrySize: 70},
+	step{term: 2, truncateFrom: 9, entries: 2, entrySize: 80},
+	step{term: 4, snapshot: snapshotAt(entry{index: 9, term: 2}), entries: 1, entrySize: 20},
 
-// stage is what a crash during a Save with a snapshot may leave: currentTerm is durable
-// before the snapshot is published, and that before the rest.
-type stage int
+	// The log ends at index 11, so a leader's snapshot at index 15 replaces the whole log.
+	step{term: 4, snapshot: snapshotAt(entry{index: 15, term: 3}), entries: 1, entrySize: 150},
 
-const (
-	nothing stage = iota
-	onlyTerm
-	onlyPublished
-	stages
+	// The server appends entries 17 to 19. A leader's snapshot conflicts with entry 18, and replaces the log again.
+	step{term: 4, entries: 3, entrySize: 70},
+	step{term: 6, snapshot: snapshotAt(entry{index: 18, term: 5}), keepFrom: 10},
+
+	// The server appends entries 19 and 20, takes a snapshot of its whole log, and continues in a new term.
+	step{term: 6, entries: 2, entrySize: 70},
+	step{term: 6, snapshot: snapshotAt(entry{index: 20, term: 6})},
+	step{term: 7, entries: 1, entrySize: 10},
 )
 
-func done(n int) progress { return progress{acknowledged: n, attempted: n} }
+// The crash tests cover the creation and the removal of segments only if their workloads cause both.
+func TestCrashWorkloadsRollAndCompact(t *testing.T) {
+	t.Run("without snapshots", func(t *testing.T) {
+		disk := newDisk()
 
-// state is the one at a stage after k Saves.
-func (h *history) state(k int, s stage) raft.Restored {
-	switch next := h.saves[min(k, len(h.saves)-1)]; s {
-	case onlyTerm:
-		return after(h.states[k], raft.Save{Term: next.Term, VotedFor: next.VotedFor})
-	case onlyPublished:
-		return after(h.states[k], raft.Save{Term: next.Term, VotedFor: next.VotedFor, Snapshot: next.Snapshot})
-	}
-	return h.states[k]
+		runWorkload(t, disk, workloadWithoutSnapshots, beginning)
+
+		require.GreaterOrEqual(t, len(segmentFiles(disk)), 3, "the WAL must roll at least twice")
+	})
+	t.Run("with snapshots", func(t *testing.T) {
+		disk := newDisk()
+
+		runWorkload(t, disk, workloadWithSnapshots, beginning)
+
+		require.NotContains(t, segmentFiles(disk), wal.SegmentPath(dataDir, 4), "the oldest segments must be removed")
+		require.GreaterOrEqual(t, len(segmentFiles(disk)), 2, "several segments must remain")
+	})
 }
 
-// possible reports whether a crash can have left a stage.
-func (h *history) possible(p progress, k int, s stage) bool {
-	if s != nothing && (k == len(h.saves) || h.saves[k].Snapshot.Index == 0) {
-		return false
-	}
-	return (k > p.acknowledged || s >= p.stage) && (k < p.attempted || s <= p.stage)
-}
-
-// run opens the log and writes the rest of the history, until an operation fails. It ends with
-// an idle mark and an orderly stop.
-func run(t *testing.T, disk *simdisk.Disk, h *history, from progress) progress {
-	p := from
-	d, err := wal.Open(disk, dataDir, options(tiny))
-	if err != nil {
-		return p
-	}
-	for k := from.acknowledged; k < len(h.saves); k++ {
-		s := h.saves[k]
-		if p.stage == onlyPublished {
-			s.Snapshot = raft.Snapshot{}
-		}
-		if s.Snapshot.Index != 0 && makeSnapshot(t, d, h.states[k], s.Snapshot) != nil {
-			return p
-		}
-		p.attempted = k + 1
-		if d.Log().Save(s) != nil {
-			return p
-		}
-		p = done(k + 1)
-		if k%3 == 2 && d.Log().MarkIdle() != nil {
-			return p
-		}
-	}
-	_ = d.Close() // the power may fail during this, too, which changes nothing
-	return p
-}
-
-// makeSnapshot makes a snapshot: the server's own if the log holds its last entry, else a leader's.
-func makeSnapshot(t require.TestingT, d *wal.Dir, r raft.Restored, m raft.Snapshot) error {
-	if holds(r, m) {
-		return makeOwn(d, m)
-	}
-	_, _, err := receive(d, fileOf(t, m, stateOf(m)), 300)
-	return err
-}
-
-// reopen opens a log that must open and finds which of the states it holds. Its snapshot
-// must load, and no other may be there.
-func reopen(t *testing.T, disk *simdisk.Disk, h *history, p progress, what string) progress {
-	t.Helper()
-	d, err := wal.Open(disk, dataDir, options(tiny))
-	require.NoError(t, err, what)
-	got := d.Log().Restored()
-	require.LessOrEqual(t, len(filesIn(disk, "snapshots", "")), 1, what)
-	if got.Snapshot.Index != 0 {
-		requireLoads(t, d, got.Snapshot)
-	}
-	for k := p.acknowledged; k <= p.attempted; k++ {
-		for s := range stages {
-			if h.possible(p, k, s) && same(h.state(k, s), got) {
-				return progress{k, s, k}
-			}
-		}
-	}
-	require.Fail(t, "acknowledged entries are lost, or others appeared", "%s: %v: %v", what, p, got)
-	return progress{}
-}
-
-// The power is cut during every operation of a log, from the making of its directory over
-// several segments and snapshots to its end; then during every operation of the recovery from
-// that. Then the log must hold what was acknowledged, accept the rest, and open again.
+// The first power cut strikes each disk operation in turn, from the creation of the directory to its Close. For
+// each first cut, a second cut strikes each operation of the recovery.
 func TestPowerCutAtEveryOperationAndAnotherDuringRecovery(t *testing.T) {
-	for name, h := range histories() {
-		for policy, seeds := range policies {
-			t.Run(fmt.Sprintf("%s, policy %d", name, policy), func(t *testing.T) {
+	for name, w := range crashWorkloads {
+		for _, crash := range crashPolicies {
+			t.Run(name+", "+crash.name, func(t *testing.T) {
 				t.Parallel()
-				whole := simdisk.New(scripted())
-				require.Equal(t, done(len(h.saves)), run(t, whole, h, done(0)))
-				for seed := range uint64(seeds) {
-					for n := 1; n <= whole.Ops(); n += stride() {
-						disk := simdisk.New(seeded(seed))
-						disk.CutPower(n)
-						p := run(t, disk, h, done(0))
-						disk.Crash(policy)
-						recoverTwice(t, disk, h, p, fmt.Sprintf("seed %d, power cut at operation %d", seed, n), seed)
+				operations := countDiskOperations(t, w)
+
+				for seed := range crash.seeds {
+					for cutAt := 1; cutAt <= operations; cutAt += stride() {
+						disk := simdisk.New(seededRand(seed))
+						disk.CutPower(cutAt)
+
+						allowed := runWorkload(t, disk, w, beginning)
+						disk.Crash(crash.policy)
+
+						label := fmt.Sprintf("seed %d, power cut at operation %d", seed, cutAt)
+						testRecoveryWithCuts(t, disk, w, allowed, seed, label)
 					}
 				}
 			})
@@ -171,112 +113,219 @@ func TestPowerCutAtEveryOperationAndAnotherDuringRecovery(t *testing.T) {
 	}
 }
 
-func recoverTwice(t *testing.T, crashed *simdisk.Disk, h *history, p progress, what string, seed uint64) {
-	t.Helper()
-	policy := []simdisk.CrashPolicy{simdisk.LoseUnsynced, simdisk.KeepSectors, simdisk.KillProcess}[seed%3]
-	for m := 1; ; m++ {
-		disk := crashed.Clone(seeded(seed + uint64(m)))
-		disk.CutPower(m)
-		_, err := wal.Open(disk, dataDir, options(tiny))
-		opened := err == nil
-		if !opened {
-			require.ErrorIs(t, err, simdisk.ErrPowerCut, what)
-		}
+// countDiskOperations returns the number of mutating operations that a workload takes when nothing fails.
+func countDiskOperations(t *testing.T, w *workload) int {
+	disk := newDisk()
+	reached := runWorkload(t, disk, w, beginning)
+	require.Equal(t, exactly(w.end()), reached, "the workload must finish on a healthy disk")
+	return disk.Ops()
+}
+
+// testRecoveryWithCuts recovers copies of a crashed disk. It cuts the power one operation later on each copy,
+// until recovery finishes before the cut.
+func testRecoveryWithCuts(t *testing.T, crashed *simdisk.Disk, w *workload, allowed bounds, seed uint64, label string) {
+	policies := []simdisk.CrashPolicy{simdisk.LoseUnsynced, simdisk.KeepSectors, simdisk.KillProcess}
+	policy := policies[int(seed)%len(policies)]
+	for cutAt := 1; ; cutAt++ {
+		label := fmt.Sprintf("%s, then policy %d at operation %d of recovery", label, policy, cutAt)
+		disk := crashed.Clone(seededRand(seed + uint64(cutAt)))
+		disk.CutPower(cutAt)
+
+		_, err := wal.Open(disk, dataDir, options(tinySegment))
 		disk.Crash(policy)
-		what := fmt.Sprintf("%s, then policy %d at operation %d of recovery", what, policy, m)
-		now := reopen(t, disk, h, p, what)
-		disk.Crash(simdisk.LoseUnsynced) // what was restored once must not change
-		require.Equal(t, now, reopen(t, disk, h, now, what), what)
+
+		recovered := requireRecoversDurablyWithin(t, disk, w, allowed, label)
+		if err != nil {
+			require.ErrorIs(t, err, simdisk.ErrPowerCut, label)
+			continue
+		}
+
+		// Recovery finished before the cut. The WAL must now accept and keep the rest of the workload.
 		disk.Crash(simdisk.LoseUnsynced)
-		if opened {
-			p := run(t, disk, h, now)
-			require.Equal(t, done(len(h.saves)), p, what)
-			reopen(t, disk, h, p, what)
-			return
-		}
+		reached := runWorkload(t, disk, w, recovered)
+		require.Equal(t, exactly(w.end()), reached, label)
+		requireRecoversWithin(t, disk, w, reached, label)
+		return
 	}
 }
 
-// A failed sync leaves the log in doubt; a crash after it must not.
+// An I/O error leaves the outcome of a Save unknown. In particular, the bytes of a failed sync stay readable in
+// the page cache, but never become durable unless they are written again.
 func TestFailureOfEveryOperationLosesNothingAcknowledged(t *testing.T) {
-	for name, h := range histories() {
-		for _, op := range []simdisk.Op{simdisk.OpSync, simdisk.OpSyncDir, simdisk.OpWrite, simdisk.OpAllocate, simdisk.OpCreate, simdisk.OpRename, simdisk.OpRemove} {
-			t.Run(fmt.Sprintf("%s, %v", name, op), func(t *testing.T) { failEach(t, h, op) })
+	const maxOperations = 1000 // No workload has nearly this many operations of one kind.
+	kinds := []simdisk.Op{
+		simdisk.OpSync, simdisk.OpSyncDir, simdisk.OpWrite, simdisk.OpAllocate,
+		simdisk.OpCreate, simdisk.OpRename, simdisk.OpRemove,
+	}
+	for name, w := range crashWorkloads {
+		for _, kind := range kinds {
+			t.Run(fmt.Sprintf("%s, %v", name, kind), func(t *testing.T) {
+				for successes := range maxOperations {
+					seed := uint64(successes)
+					disk := simdisk.New(seededRand(seed))
+					disk.FailLater(kind, successes, errInjected)
+
+					allowed := runWorkload(t, disk, w, beginning)
+					if allowed.earliest == w.end() {
+						return // The fault has moved past the last Save.
+					}
+
+					label := fmt.Sprintf("%v failed after %d successes", kind, successes)
+					testRecoveryAfterError(t, disk, w, allowed, seed, label)
+				}
+				t.Fatal("the workload fails even without a fault")
+			})
 		}
 	}
 }
 
-func failEach(t *testing.T, h *history, op simdisk.Op) {
-	for n := 0; ; n++ {
-		require.Less(t, n, 1000, "the log fails without a fault")
-		disk := simdisk.New(seeded(uint64(n)))
-		disk.FailLater(op, n, errBroken)
-		p := run(t, disk, h, done(0))
-		if p.acknowledged == len(h.saves) {
-			break
-		}
-		for policy := range policies {
-			crashed := disk.Clone(seeded(uint64(n)))
-			crashed.Crash(policy)
-			what := fmt.Sprintf("%v %d failed, policy %d", op, n, policy)
-			now := reopen(t, crashed, h, p, what)
-			crashed.Crash(simdisk.LoseUnsynced) // it was not only in the kernel's cache
-			reopen(t, crashed, h, now, what)
+// testRecoveryAfterError crashes and recovers copies of a disk on which an I/O error has stopped a workload.
+func testRecoveryAfterError(t *testing.T, failed *simdisk.Disk, w *workload, allowed bounds, seed uint64, label string) {
+	for _, crash := range crashPolicies {
+		label := label + ", then " + crash.name
 
-			killed := disk.Clone(seeded(uint64(n)))
-			killed.Crash(simdisk.KillProcess) // the next process starts from the kernel's cache
-			p := run(t, killed, h, reopen(t, killed.Clone(seeded(1)), h, p, what))
-			killed.Crash(policy)
-			reopen(t, killed, h, p, what)
-		}
+		// On the first copy, the crash comes right after the error.
+		crashed := failed.Clone(seededRand(seed))
+		crashed.Crash(crash.policy)
+		requireRecoversDurablyWithin(t, crashed, w, allowed, label)
+
+		// On the second copy, only the process exits. The next process recovers from the page cache and continues
+		// the workload before the crash comes.
+		restarted := failed.Clone(seededRand(seed))
+		restarted.Crash(simdisk.KillProcess)
+		resumeAt := requireRecoversWithin(t, cloneDisk(restarted), w, allowed, label)
+		reached := runWorkload(t, restarted, w, resumeAt)
+		restarted.Crash(crash.policy)
+		requireRecoversWithin(t, restarted, w, reached, label)
 	}
 }
 
-// everyCrash runs a scene with the power cut during each operation after cut is
-// called, and with each policy, until an operation is reached that never comes.
-func everyCrash(t *testing.T, scene func(disk *simdisk.Disk, policy simdisk.CrashPolicy, cut func())) {
-	t.Helper()
-	for policy, seeds := range policies {
-		for seed := range uint64(seeds) {
-			for n, reached := 1, true; reached; n++ {
-				disk := simdisk.New(seeded(seed))
-				last := 0
-				scene(disk, policy, func() { last = disk.Ops() + n; disk.CutPower(n) })
-				reached = disk.Ops() >= last
+// progress says how much of a workload is on the disk.
+type progress struct {
+	saves int   // the number of complete Saves
+	stage stage // how far the next Save has come
+}
+
+// stage says how much of an incomplete Save is on the disk. An ordinary Save is one frame, so it is atomic. A Save
+// with a snapshot takes several durable steps, and a crash can come between them.
+type stage int
+
+const (
+	notStarted        stage = iota
+	termSaved               // Only currentTerm and votedFor are on the disk.
+	snapshotPublished       // The snapshot is on the disk too, but the Save's entries are not.
+)
+
+// beginning is the progress of a workload on a new disk.
+var beginning = progress{}
+
+// end returns the progress after the workload's last Save.
+func (w *workload) end() progress { return progress{saves: len(w.saves)} }
+
+// advance returns the progress one durable step after p.
+func (w *workload) advance(p progress) progress {
+	hasSnapshot := w.saves[p.saves].Snapshot.Index != 0
+	if hasSnapshot && p.stage < snapshotPublished {
+		return progress{saves: p.saves, stage: p.stage + 1}
+	}
+	return progress{saves: p.saves + 1}
+}
+
+// stateAt returns the state that recovery must restore from a disk with the given progress.
+func (w *workload) stateAt(p progress) raft.Restored {
+	state := w.stateAfter[p.saves]
+	if p.stage == notStarted {
+		return state
+	}
+	interrupted := w.saves[p.saves]
+	durablePart := raft.Save{Term: interrupted.Term, VotedFor: interrupted.VotedFor}
+	if p.stage == snapshotPublished {
+		durablePart.Snapshot = interrupted.Snapshot
+	}
+	return applySave(state, durablePart)
+}
+
+// bounds is the inclusive range of progress that recovery may find. The two ends differ after a Save has failed,
+// because the outcome of that Save is unknown.
+type bounds struct{ earliest, latest progress }
+
+func exactly(p progress) bounds { return bounds{earliest: p, latest: p} }
+
+// runWorkload acts as a server: it opens the directory, writes the part of the workload that is not done yet, and
+// closes the directory. It stops at the first error, and returns bounds on what the disk then holds.
+func runWorkload(t *testing.T, disk *simdisk.Disk, w *workload, done progress) bounds {
+	const savesPerIdleFrame = 3
+	dir, err := wal.Open(disk, dataDir, options(tinySegment))
+	if err != nil {
+		return exactly(done)
+	}
+	for _, save := range w.saves[done.saves:] {
+		if done.stage == snapshotPublished {
+			save.Snapshot = raft.Snapshot{} // Recovery has already installed this snapshot.
+		}
+		if save.Snapshot.Index != 0 {
+			if err := writeOrReceiveSnapshot(t, dir, save.Snapshot, w.stateAfter[done.saves].Entries); err != nil {
+				return exactly(done)
+			}
+		}
+
+		attempted := progress{saves: done.saves + 1}
+		if err := dir.Log().Save(save); err != nil {
+			return bounds{earliest: done, latest: attempted}
+		}
+		done = attempted
+
+		if done.saves%savesPerIdleFrame == 0 {
+			if err := dir.Log().MarkIdle(); err != nil {
+				return exactly(done)
 			}
 		}
 	}
+	_ = dir.Close() // The fault may strike Close too, but every Save is already acknowledged.
+	return exactly(done)
 }
 
-// Other servers may know the instance by then.
-func TestIdentityThatWasReadOnceStaysAfterACrash(t *testing.T) {
-	everyCrash(t, func(disk *simdisk.Disk, policy simdisk.CrashPolicy, cut func()) {
-		cut()
-		first, err := wal.Open(disk, dataDir, options(tiny))
-		disk.Crash(policy)
-		again := mustOpen(t, disk, tiny)
-		if err == nil {
-			require.Equal(t, first.Identity(), again.Identity())
-		}
-		save(t, again, raft.Save{Term: 1})
-		last, _ := restart(t, disk, tiny)
-		require.Equal(t, again.Identity(), last.Identity())
-	})
+// writeOrReceiveSnapshot creates a snapshot's file. The server writes the file itself if its log holds the
+// snapshot's last entry. Any other snapshot must come from a leader.
+func writeOrReceiveSnapshot(t *testing.T, dir *wal.Dir, snapshot raft.Snapshot, log []raft.Entry) error {
+	endsSnapshot := func(e raft.Entry) bool { return e.Index == snapshot.Index && e.Term == snapshot.Term }
+	if slices.ContainsFunc(log, endsSnapshot) {
+		return writeSnapshot(dir, snapshot)
+	}
+	file := encodeSnapshot(t, snapshot, dataFor(snapshot))
+	_, _, err := receiveSnapshot(dir, transfer{file: file, chunkSize: 300})
+	return err
 }
 
-func TestSetClusterChangesTheIdentityWholeOrNotAtAll(t *testing.T) {
-	everyCrash(t, func(disk *simdisk.Disk, policy simdisk.CrashPolicy, cut func()) {
-		d := mustOpen(t, disk, tiny)
-		require.NoError(t, d.SetCluster("old", true))
-		before := d.Identity()
-		cut()
-		err := d.SetCluster("new", false)
-		disk.Crash(policy)
-		now := mustOpen(t, disk, tiny).Identity()
-		if err == nil || now != before {
-			require.Equal(t, wal.Identity{Node: before.Node, Instance: before.Instance, Cluster: "new"}, now)
+// requireRecoversWithin opens the directory, and checks that the restored state is within the allowed bounds and
+// that its snapshot is intact. It returns the progress that matches the state. The label describes the faults so
+// far, for failure messages.
+func requireRecoversWithin(t *testing.T, disk *simdisk.Disk, w *workload, allowed bounds, label string) progress {
+	t.Helper()
+	dir, err := wal.Open(disk, dataDir, options(tinySegment))
+	require.NoError(t, err, label)
+	restored := dir.Log().Restored()
+
+	require.LessOrEqual(t, len(snapshotFiles(disk)), 1, "%s: only the current snapshot may remain", label)
+	if restored.Snapshot.Index != 0 {
+		require.Equal(t, dataFor(restored.Snapshot), mustLoad(t, dir, restored.Snapshot), label)
+	}
+
+	candidate := allowed.earliest
+	for !sameState(w.stateAt(candidate), restored) {
+		if candidate == allowed.latest {
+			t.Fatalf("%s: recovery lost or invented data: got %v, want a state within %+v", label, restored, allowed)
 		}
-		last, _ := restart(t, disk, tiny)
-		require.Equal(t, now, last.Identity())
-	})
+		candidate = w.advance(candidate)
+	}
+	return candidate
+}
+
+// requireRecoversDurablyWithin is like requireRecoversWithin, but also checks that another power failure does not
+// change the restored state. A server acts on that state at once, so recovery must make the state durable.
+func requireRecoversDurablyWithin(t *testing.T, disk *simdisk.Disk, w *workload, allowed bounds, label string) progress {
+	t.Helper()
+	recovered := requireRecoversWithin(t, disk, w, allowed, label)
+	disk.Crash(simdisk.LoseUnsynced)
+	return requireRecoversWithin(t, disk, w, exactly(recovered), label)
 }

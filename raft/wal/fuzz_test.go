@@ -3,8 +3,6 @@ package wal_test
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
-	"io"
 	"slices"
 	"testing"
 
@@ -15,215 +13,280 @@ import (
 	"dbdb/tests/simdisk"
 )
 
-// judge opens a directory whose files the fuzzer made. It is refused, with an error that says
-// what is wrong, and stays as it is. Or it is sound: the log is the same when it is opened again
-// after a crash; what may be written to it is there after the next crash, and what it refuses to
-// write is not; and a snapshot in force gives its state, or is damaged. Inspect changes nothing,
-// and agrees with Open.
-func judge(t *testing.T, disk *simdisk.Disk) {
-	before := everything(t, disk)
-	found, inspectErr := inspect(t, disk)
-	require.Equal(t, before, everything(t, disk))
-	d, err := wal.Open(disk, dataDir, options(tiny))
+// This file fuzzes the two ways in which the package reads untrusted bytes: it opens a data directory, and it
+// receives a snapshot from a leader.
+
+// FuzzOpen opens a directory with up to two segments and a snapshot file, all of arbitrary bytes. If reseal is set,
+// it first corrects the segments' numbers and checksums, because the fuzzer would rarely get past those checks.
+func FuzzOpen(f *testing.F) {
+	for _, w := range seedWorkloads() {
+		addOpenSeeds(f, diskWithWorkload(f, w, tinySegment))
+	}
+	onlyIdentity := diskWithWorkload(f, newWorkload(), tinySegment)
+	onlyIdentity.RemoveFile(wal.SegmentPath(dataDir, 1))
+
+	f.Fuzz(func(t *testing.T, firstSequence byte, firstSegment, secondSegment, snapshotFile []byte, reseal bool) {
+		disk := cloneDisk(onlyIdentity)
+		segments := [][]byte{bytes.Clone(firstSegment), bytes.Clone(secondSegment)}
+		if reseal {
+			firstSequence = max(firstSequence, 1)
+			wal.Reseal(uint64(firstSequence), segments...)
+		}
+		for k, segment := range segments {
+			if len(segment) > 0 {
+				disk.WriteFile(wal.SegmentPath(dataDir, uint64(firstSequence)+uint64(k)), segment)
+			}
+		}
+		if len(snapshotFile) >= wal.HeaderBytes {
+			// The file gets the name that matches its header.
+			index := raft.Index(binary.LittleEndian.Uint64(snapshotFile[wal.AtMetaIndex:]))
+			term := raft.Term(binary.LittleEndian.Uint64(snapshotFile[wal.AtMetaTerm:]))
+			disk.WriteFile(snapshotPath(raft.Snapshot{Index: index, Term: term}), snapshotFile)
+		}
+
+		requireRejectedOrUsable(t, disk)
+	})
+}
+
+func seedWorkloads() []*workload {
+	empty := newWorkload()
+	short := workloadOfLength(4)
+
+	twoSegments := workloadOfLength(4)
+	twoSegments.add(step{term: 3, entries: 1, entrySize: 250})
+
+	withSnapshot := workloadOfLength(2)
+	withSnapshot.add(step{
+		term: 2, snapshot: snapshotAt(entry{index: 1, term: 1}), keepFrom: 1, entries: 1, entrySize: 10,
+	})
+
+	firstSegmentRemoved := newWorkload(
+		step{term: 1, entries: 1, entrySize: 200},
+		step{term: 1, entries: 1, entrySize: 200},
+		step{term: 1, snapshot: snapshotAt(entry{index: 2, term: 1}), entries: 1, entrySize: 10},
+	)
+	atMaxTerm := newWorkload(step{term: raft.MaxTerm, entries: 1, entrySize: 10})
+	atMaxIndex := newWorkload(
+		step{term: 2, snapshot: snapshotAt(entry{index: raft.MaxIndex - 1, term: 2}), entries: 1, entrySize: 10},
+	)
+	return []*workload{empty, short, twoSegments, withSnapshot, firstSegmentRemoved, atMaxTerm, atMaxIndex}
+}
+
+// addOpenSeeds adds a disk's files to the corpus of FuzzOpen. The disk's oldest segment must be number 1 or 2.
+func addOpenSeeds(f *testing.F, disk *simdisk.Disk) {
+	segments := segmentFiles(disk)
+	firstSequence := byte(1)
+	if segments[0] != wal.SegmentPath(dataDir, 1) {
+		firstSequence = 2
+	}
+	firstSegment := readFile(f, disk, segments[0])
+	var secondSegment, snapshotFile []byte
+	if len(segments) > 1 {
+		secondSegment = readFile(f, disk, segments[1])
+	}
+	if snapshots := snapshotFiles(disk); len(snapshots) > 0 {
+		snapshotFile = readFile(f, disk, snapshots[0])
+	}
+	for _, reseal := range []bool{true, false} {
+		f.Add(firstSequence, firstSegment, secondSegment, snapshotFile, reseal)
+	}
+}
+
+// FuzzOpenFrames opens a segment with up to two frames, which have arbitrary payloads but correct checksums.
+// Arbitrary bytes follow the frames. The directory also has a snapshot of entry 1, which a record may name.
+func FuzzOpenFrames(f *testing.F) {
+	snapshot := snapshotAt(entry{index: 1, term: 1})
+	saves := workloadOfLength(5).saves
+	for _, save := range saves {
+		f.Add(wal.EncodePayload(save), []byte{}, []byte{})
+	}
+	f.Add(wal.EncodePayload(saves[0]), wal.EncodePayload(saves[1:]...), []byte{1, 2, 3})
+	entryPayload := wal.EncodePayload(raft.Save{Term: 1, Entries: entries(entry{index: 1, term: 1, size: 5})})
+	snapshotPayload := wal.EncodePayload(raft.Save{Term: 1, Snapshot: snapshot})
+	f.Add(entryPayload, snapshotPayload, []byte{})
+
+	original, dir := newDir(f, tinySegment)
+	require.NoError(f, dir.Close())
+	publishWithoutRecord(f, original, snapshot)
+
+	f.Fuzz(func(t *testing.T, firstPayload, secondPayload, tail []byte) {
+		segment := wal.RawSegment{
+			Instance: dir.Identity().Instance,
+			Size:     4 * kibibyte,
+			Payloads: nonEmpty(firstPayload, secondPayload),
+			Tail:     tail,
+		}
+		disk := cloneDisk(original)
+		disk.WriteFile(wal.SegmentPath(dataDir, 1), segment.Encode())
+
+		requireRejectedOrUsable(t, disk)
+	})
+}
+
+func nonEmpty(parts ...[]byte) [][]byte {
+	return slices.DeleteFunc(parts, func(part []byte) bool { return len(part) == 0 })
+}
+
+// requireRejectedOrUsable checks what must be true of any directory. Either Open rejects the directory without
+// changing it, or Open returns a WAL that works. In both cases, Inspect agrees with Open.
+func requireRejectedOrUsable(t *testing.T, disk *simdisk.Disk) {
+	originalFiles := readDataFiles(t, disk)
+	inspection, inspectErr := inspect(t, disk)
+	require.Equal(t, originalFiles, readDataFiles(t, disk), "Inspect must not change any file")
+
+	dir, err := wal.Open(disk, dataDir, options(tinySegment))
 	if err != nil {
-		requireReason(t, err)
-		require.True(t, found.Corrupt != nil || inspectErr != nil, "Inspect misses: %v", err)
-		require.Equal(t, before, everything(t, disk))
+		requireCorruptOrFormatError(t, err)
+		require.True(t, inspection.Corrupt != nil || inspectErr != nil, "Inspect missed what Open reports: %v", err)
+		require.Equal(t, originalFiles, readDataFiles(t, disk), "a failed Open must not change any file")
 		return
 	}
-	restored := d.Log().Restored()
+
+	restored := dir.Log().Restored()
 	require.NoError(t, inspectErr)
-	requireSame(t, restored, found.Restored)
-	require.Equal(t, d.Repaired(), found.Torn)
-	if m := restored.Snapshot; m.Index != 0 {
-		if err = d.Snapshots().Load(m, into(new([]byte))); err != nil {
-			requireReason(t, err)
-		}
+	requireSameState(t, restored, inspection.Restored)
+	require.Equal(t, dir.Repaired(), inspection.Torn)
+
+	// Open does not read the snapshot's data, so Load may still find corruption.
+	var loadErr error
+	if restored.Snapshot.Index != 0 {
+		loadErr = dir.Snapshots().Load(restored.Snapshot, readAndDiscard)
 	}
-	require.Equal(t, err != nil, found.Corrupt != nil, "Load: %v; Inspect: %v", err, found.Corrupt)
-	again := func() {
-		var r raft.Restored
-		d, r = restart(t, disk, tiny)
-		require.Nil(t, d.Repaired())
-		requireSame(t, restored, r)
+	if loadErr == nil {
+		require.Nil(t, inspection.Corrupt)
+	} else {
+		requireCorruptOrFormatError(t, loadErr)
+		require.NotNil(t, inspection.Corrupt, "Inspect missed what Load reports: %v", loadErr)
 	}
-	again()
-	// A term with entries that fill a segment, an entry for the next one, a truncation, and a
-	// snapshot of all.
-	term, last := restored.Term+1, lastIndex(restored)
-	for _, s := range []raft.Save{
-		{Term: term, VotedFor: "node2.0a0b", Entries: []raft.Entry{entry(last+1, term, 100), entry(last+2, term, 100)}},
-		{Term: term, VotedFor: "node2.0a0b", Entries: []raft.Entry{entry(last+3, term, 200)}},
-		{Term: term + 1, TruncateFrom: last + 3},
-		{Term: term + 1, Snapshot: snapshotOf(last+2, term)},
+
+	requireLaterSavesAreDurable(t, disk, restored)
+}
+
+// requireLaterSavesAreDurable continues a recovered WAL, with a crash after each Save. The WAL may reject a Save,
+// for example because the term has reached its maximum. Exactly the accepted Saves must survive.
+func requireLaterSavesAreDurable(t *testing.T, disk *simdisk.Disk, state raft.Restored) {
+	const vote = "node2.0a0b"
+	term := state.Term + 1
+	first := entry{index: lastIndex(state) + 1, term: term, size: 100}
+	second := entry{index: first.index + 1, term: term, size: 100}
+	third := entry{index: second.index + 1, term: term, size: 200}
+
+	dir := requireCrashRestores(t, disk, state)
+	for _, save := range []raft.Save{
+		{Term: term, VotedFor: vote, Entries: entries(first, second)}, // These entries fill a segment.
+		{Term: term, VotedFor: vote, Entries: entries(third)},
+		{Term: term + 1, TruncateFrom: third.index},
+		{Term: term + 1, Snapshot: snapshotAt(second)},
 	} {
-		if s.Snapshot.Index != 0 && makeOwn(d, s.Snapshot) != nil {
-			continue // no such snapshot can be written
+		if save.Snapshot.Index != 0 {
+			if err := writeSnapshot(dir, save.Snapshot); err != nil {
+				continue // The snapshot's index or term is out of range.
+			}
 		}
-		if d.Log().Save(s) == nil {
-			restored = after(restored, s)
+		if err := dir.Log().Save(save); err == nil {
+			state = applySave(state, save)
 		}
-		again()
+		dir = requireCrashRestores(t, disk, state)
 	}
 }
 
-// requireReason demands an error that says what is wrong with which file.
-func requireReason(t *testing.T, err error) {
-	var corrupt *wal.CorruptError
-	var format *wal.FormatError
-	require.True(t, errors.As(err, &corrupt) || errors.As(err, &format), "%v", err)
+// requireCrashRestores checks that a directory reopens after a crash with the wanted state, and needs no repair.
+func requireCrashRestores(t *testing.T, disk *simdisk.Disk, want raft.Restored) *wal.Dir {
+	t.Helper()
+	dir, restored := crashAndReopen(t, disk, tinySegment)
+	require.Nil(t, dir.Repaired())
+	requireSameState(t, want, restored)
+	return dir
 }
 
-// everything is the contents of all files but the lock.
-func everything(t *testing.T, disk *simdisk.Disk) map[string]string {
+// readDataFiles returns the contents of all segments and snapshot files, by path.
+func readDataFiles(t *testing.T, disk *simdisk.Disk) map[string]string {
 	files := map[string]string{}
-	for _, name := range append(segments(disk), filesIn(disk, "snapshots", "")...) {
-		files[name] = string(read(t, disk, name))
+	for _, name := range slices.Concat(segmentFiles(disk), snapshotFiles(disk)) {
+		files[name] = string(readFile(t, disk, name))
 	}
 	return files
 }
 
-// FuzzOpen opens a directory with one or two segments, the first of which has any number, and
-// perhaps a snapshot, each of any bytes. With repair, the segments' numbers, links and checksums
-// are right: otherwise the fuzzer would hardly get behind them.
-func FuzzOpen(f *testing.F) {
-	empty := filled(f, newHistory(), tiny)
-	for _, h := range fuzzHistories() {
-		disk := filled(f, h, tiny)
-		names, first, snapshot := append(segments(disk), ""), byte(1), []byte{}
-		for _, name := range filesIn(disk, "snapshots", "") {
-			snapshot = read(f, disk, name)
-		}
-		if names[0] != wal.SegmentName(dataDir, 1) {
-			first = 2
-		}
-		var second []byte
-		if names[1] != "" {
-			second = read(f, disk, names[1])
-		}
-		f.Add(first, read(f, disk, names[0]), second, snapshot, true)
-		f.Add(first, read(f, disk, names[0]), second, snapshot, false)
-	}
-	f.Fuzz(func(t *testing.T, first byte, one, two, snapshot []byte, repair bool) {
-		disk := empty.Clone(scripted())
-		disk.RemoveFile(wal.SegmentName(dataDir, 1))
-		one, two = bytes.Clone(one), bytes.Clone(two)
-		if repair {
-			first = max(first, 1)
-			wal.Reseal(uint64(first), one, two)
-		}
-		for k, b := range [][]byte{one, two} {
-			if len(b) > 0 {
-				disk.WriteFile(wal.SegmentName(dataDir, uint64(first)+uint64(k)), b)
-			}
-		}
-		if len(snapshot) >= wal.HeaderBytes {
-			index, term := binary.LittleEndian.Uint64(snapshot[16:]), binary.LittleEndian.Uint64(snapshot[24:])
-			disk.WriteFile(snapshotPath(raft.Snapshot{Index: raft.Index(index), Term: raft.Term(term)}), snapshot)
-		}
-		judge(t, disk)
-	})
-}
-
-// fuzzHistories are an empty log, a short one, one with a second segment, one with a
-// snapshot, one whose first segment was removed, and two at the end of all terms and indexes.
-func fuzzHistories() []*history {
-	long, snapshot, compacted, lastTerm, lastIndex := several(4), several(2), newHistory(), newHistory(), newHistory()
-	long.next(3, 0, 1, 250)
-	snapshot.snapshot(2, snapshotOf(1, 1), 1, 1, 10)
-	compacted.next(1, 0, 1, 200)
-	compacted.next(1, 0, 1, 200)
-	compacted.snapshot(1, snapshotOf(2, 1), 0, 1, 10)
-	lastTerm.next(raft.MaxTerm, 0, 1, 10)
-	lastIndex.snapshot(2, snapshotOf(raft.MaxIndex-1, 2), 0, 1, 10)
-	return []*history{newHistory(), several(4), long, snapshot, compacted, lastTerm, lastIndex}
-}
-
-// FuzzOpenFrames opens a segment of two frames with any payloads, correctly sealed, and any
-// bytes after them, beside a snapshot of the first entry.
-func FuzzOpenFrames(f *testing.F) {
-	h, m := several(5), snapshotOf(1, 1)
-	for _, s := range h.saves {
-		f.Add(wal.PayloadOf(s), []byte{}, []byte{})
-	}
-	f.Add(wal.PayloadOf(h.saves[0]), wal.PayloadOf(h.saves[1:]...), []byte{1, 2, 3})
-	first := wal.PayloadOf(raft.Save{Term: 1, Entries: []raft.Entry{entry(1, 1, 5)}})
-	f.Add(first, wal.PayloadOf(raft.Save{Term: 1, Snapshot: m}), []byte{})
-	empty, d := newLog(f, tiny)
-	require.NoError(f, d.Close())
-	empty.WriteFile(snapshotPath(m), fileOf(f, m, stateOf(m)))
-	f.Fuzz(func(t *testing.T, one, two, tail []byte) {
-		frames := slices.DeleteFunc([][]byte{one, two}, func(b []byte) bool { return len(b) == 0 })
-		disk := empty.Clone(scripted())
-		disk.WriteFile(wal.SegmentName(dataDir, 1), wal.SegmentWith(d.Identity().Instance, 4096, tail, frames...))
-		judge(t, disk)
-	})
-}
-
-// takeIn receives a file from a leader, in chunks. It is refused, and nothing of it stays; or it is
-// a snapshot that comes into force and gives the same state after a crash.
-func takeIn(t *testing.T, file []byte, chunk int) (m raft.Snapshot, state []byte, ok bool) {
-	disk, d := newLog(t, tiny)
-	require.NoError(t, d.Snapshots().Receive(0, nil))
-	m, state, err := receive(d, file, chunk)
-	if err != nil {
-		require.Empty(t, filesIn(disk, "snapshots", ""))
-		return m, nil, false
-	}
-	save(t, d, raft.Save{Term: m.Term, Snapshot: m})
-	d, r := restart(t, disk, tiny)
-	require.True(t, sameSnapshot(m, r.Snapshot))
-	require.NoError(t, d.Snapshots().Load(m, func(r io.Reader) error {
-		again, err := io.ReadAll(r)
-		require.True(t, bytes.Equal(state, again))
-		return err
-	}))
-	return m, state, true
-}
-
-// FuzzReceivedBytes takes a file of any bytes. What is accepted is what this server would have
-// written: no second file passes for the same snapshot.
+// FuzzReceivedBytes receives a snapshot file of arbitrary bytes. An accepted file must equal the file that the
+// server itself would write for the same snapshot.
 func FuzzReceivedBytes(f *testing.F) {
-	m := snapshotOf(7, 3)
-	file := fileOf(f, m, stateOf(m))
-	f.Add(file, uint16(1<<15))
-	f.Add(file[:len(file)-1], uint16(100))
-	f.Fuzz(func(t *testing.T, file []byte, chunk uint16) {
-		if m, state, ok := takeIn(t, file, int(chunk)+1); ok {
-			require.True(t, bytes.Equal(file, fileOf(t, m, contents(state))))
+	valid := encodeSnapshot(f, sampleSnapshot, dataFor(sampleSnapshot))
+	f.Add(valid, uint16(32*kibibyte))
+	f.Add(valid[:len(valid)-1], uint16(100))
+
+	f.Fuzz(func(t *testing.T, file []byte, chunkSizeMinusOne uint16) {
+		snapshot, data, err := receiveAndInstall(t, transfer{file: file, chunkSize: int(chunkSizeMinusOne) + 1})
+
+		if err == nil {
+			require.Equal(t, encodeSnapshot(t, snapshot, data), file)
 		}
 	})
 }
 
-// FuzzReceived takes a file of any numbers and blocks, correctly sealed, with perhaps something
-// after its end. It is accepted exactly if a server could have it: then the state is what the
-// blocks hold.
+// FuzzReceived receives a snapshot file that has arbitrary metadata and blocks, but correct checksums. The file
+// must be accepted if and only if its contents are valid and no bytes follow its trailer.
 func FuzzReceived(f *testing.F) {
-	configuration := snapshotOf(7, 3).Configuration.Encode()
-	f.Add(uint64(7), uint64(3), uint64(2), configuration, []byte("one"), []byte("two"), []byte{})
-	f.Add(uint64(7), uint64(3), uint64(2), configuration, []byte{}, []byte{}, []byte{})
-	f.Fuzz(func(t *testing.T, index, term, at uint64, configuration, one, two, rest []byte) {
-		m := raft.Snapshot{Index: raft.Index(index), Term: raft.Term(term), ConfigurationIndex: raft.Index(at)}
-		blocks := slices.DeleteFunc([][]byte{configuration, one, two}, func(b []byte) bool { return len(b) == 0 })
-		var want []byte
+	const index, term, configIndex uint64 = 7, 3, 2
+	config := sampleSnapshot.Configuration.Encode()
+	f.Add(index, term, configIndex, config, []byte("one"), []byte("two"), []byte{})
+	f.Add(index, term, configIndex, config, []byte{}, []byte{}, []byte{})
+
+	f.Fuzz(func(t *testing.T, index, term, configIndex uint64, config, firstBlock, secondBlock, tail []byte) {
+		meta := raft.Snapshot{
+			Index:              raft.Index(index),
+			Term:               raft.Term(term),
+			ConfigurationIndex: raft.Index(configIndex),
+		}
+		blocks := nonEmpty(config, firstBlock, secondBlock)
+		var wantData []byte
 		if len(blocks) > 0 {
-			want = slices.Concat(blocks[1:]...)
+			wantData = slices.Concat(blocks[1:]...)
 		}
-		got, state, ok := takeIn(t, append(wal.SnapshotOf(len(want), m, blocks...), rest...), 300)
-		require.Equal(t, possible(m, blocks) && len(rest) == 0, ok)
-		if ok {
-			require.Equal(t, m.Index, got.Index)
-			require.True(t, bytes.Equal(want, state))
+		file := wal.RawSnapshot{Meta: meta, Blocks: blocks, DataBytes: len(wantData)}.Encode()
+		file = append(file, tail...)
+
+		snapshot, data, err := receiveAndInstall(t, transfer{file: file, chunkSize: 300})
+
+		if !isValidSnapshot(meta, blocks) || len(tail) > 0 {
+			require.Error(t, err)
+			return
 		}
+		require.NoError(t, err)
+		require.Equal(t, meta.Index, snapshot.Index)
+		require.Equal(t, string(wantData), string(data))
 	})
 }
 
-// possible reports whether there can be a snapshot with these numbers and blocks.
-func possible(m raft.Snapshot, blocks [][]byte) bool {
-	tooLong := func(b []byte) bool { return len(b) > 64<<10 }
+// isValidSnapshot restates the rules for a snapshot file, independently of the code that reads such files.
+func isValidSnapshot(meta raft.Snapshot, blocks [][]byte) bool {
+	tooLong := func(block []byte) bool { return len(block) > 64*kibibyte }
 	if len(blocks) == 0 || slices.ContainsFunc(blocks, tooLong) {
 		return false
 	}
-	_, err := raft.DecodeConfiguration(blocks[0])
-	return err == nil && m.Index >= 1 && m.Index <= raft.MaxIndex && m.Term >= 1 && m.Term <= raft.MaxTerm && m.ConfigurationIndex <= m.Index
+	if _, err := raft.DecodeConfiguration(blocks[0]); err != nil {
+		return false
+	}
+	validIndex := meta.Index >= 1 && meta.Index <= raft.MaxIndex
+	validTerm := meta.Term >= 1 && meta.Term <= raft.MaxTerm
+	return validIndex && validTerm && meta.ConfigurationIndex <= meta.Index
+}
+
+// receiveAndInstall receives a file into a new directory, and returns the result. It checks that a rejected file
+// leaves nothing behind, and that an accepted file can be installed and then survives a crash.
+func receiveAndInstall(t *testing.T, sent transfer) (raft.Snapshot, snapshotData, error) {
+	disk, dir := newDir(t, tinySegment)
+	require.NoError(t, dir.Snapshots().Receive(0, nil)) // This begins the transfer even if the file is empty.
+
+	snapshot, data, err := receiveSnapshot(dir, sent)
+	if err != nil {
+		require.Empty(t, snapshotFiles(disk))
+		return raft.Snapshot{}, nil, err
+	}
+
+	mustSave(t, dir, raft.Save{Term: snapshot.Term, Snapshot: snapshot})
+	dir, restored := crashAndReopen(t, disk, tinySegment)
+	require.True(t, sameSnapshot(snapshot, restored.Snapshot), "installed %v, restored %v", snapshot, restored.Snapshot)
+	require.Equal(t, data, mustLoad(t, dir, snapshot))
+	return snapshot, data, nil
 }

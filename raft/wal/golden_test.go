@@ -15,56 +15,13 @@ import (
 	"dbdb/tests/simdisk"
 )
 
+// This file compares a sample directory with the golden files in testdata, so that the format on disk cannot change
+// by accident.
+
 var update = flag.Bool("update", false, "write the golden files anew")
 
-// counting replaces the random source.
-type counting byte
-
-func (c *counting) Read(b []byte) (int, error) {
-	for k := range b {
-		*c++
-		b[k] = byte(*c)
-	}
-	return len(b), nil
-}
-
-func golden() *simdisk.Disk {
-	disk := simdisk.New(scripted())
-	random := counting(0)
-	d, err := wal.Open(disk, dataDir, wal.Options{Node: "node1", SegmentBytes: 1024, Random: &random})
-	must(err)
-	must(d.SetCluster("3f2a91bc", true))
-	must(d.Log().Save(raft.Save{Term: 1, VotedFor: "node1.01020304"}))
-	must(d.Log().Save(
-		raft.Save{Term: 1, VotedFor: "node1.01020304", Entries: []raft.Entry{
-			{Index: 1, Term: 1, Kind: raft.EntryNoop},
-			{Index: 2, Term: 1, Kind: raft.EntryCommand, Data: []byte("set x 23")},
-		}},
-		raft.Save{Term: 300, TruncateFrom: 2, Entries: []raft.Entry{
-			{Index: 2, Term: 300, Kind: raft.EntryCommand, Data: []byte("set y 42")},
-		}},
-	))
-	must(d.Log().MarkIdle())
-	must(d.Snapshots().Write(goldenSnapshot, contents("x is 23, y is 42")))
-	must(d.Log().Save(raft.Save{Term: 301, VotedFor: "node2.0a0b0c0d", Snapshot: goldenSnapshot, KeepFrom: 1}))
-	// The next frame begins a segment, whose header says what was before it.
-	must(d.Log().Save(raft.Save{Term: 301, VotedFor: "node2.0a0b0c0d", Entries: []raft.Entry{
-		{Index: 3, Term: 301, Kind: raft.EntryCommand, Data: []byte(strings.Repeat("z", 400))},
-	}}))
-	return disk
-}
-
-var goldenSnapshot = raft.Snapshot{Index: 2, Term: 300, ConfigurationIndex: 1, Configuration: raft.Configuration{Members: []raft.Member{
-	{ID: "node1.01020304", Role: raft.Voter, RaftAddr: "localhost:2221", HTTPAddr: "localhost:8221"},
-	{ID: "node2.0a0b0c0d", Role: raft.Learner, RaftAddr: "localhost:2222", HTTPAddr: "localhost:8222"},
-}}}
-
-func must(err error) {
-	if err != nil {
-		panic(err)
-	}
-}
-
+// goldenFiles maps each golden file to its file in the data directory. The number in a golden file's name is the
+// version of its format.
 var goldenFiles = map[string]string{
 	"testdata/segment-2.hex":      "wal/0000000000000001.wal",
 	"testdata/segment-2-next.hex": "wal/0000000000000002.wal",
@@ -72,63 +29,132 @@ var goldenFiles = map[string]string{
 	"testdata/identity-2.json":    "identity.json",
 }
 
-func render(file string, b []byte) []byte {
-	if path.Ext(file) == ".hex" {
-		return []byte(hex.Dump(b))
-	}
-	return b
+const (
+	goldenSegmentBytes = 1024
+	goldenSnapshotData = "x is 23, y is 42"
+)
+
+var goldenIdentity = wal.Identity{Node: "node1", Instance: "01020304", Cluster: "3f2a91bc", Founding: true}
+
+// goldenState is the state that the Saves in goldenDisk lead to.
+var goldenState = raft.Restored{
+	Term:     301,
+	VotedFor: "node2.0a0b0c0d",
+	Snapshot: raft.Snapshot{
+		Index:              2,
+		Term:               300,
+		ConfigurationIndex: 1,
+		Configuration: raft.Configuration{Members: []raft.Member{
+			{ID: "node1.01020304", Role: raft.Voter, RaftAddr: "localhost:2221", HTTPAddr: "localhost:8221"},
+			{ID: "node2.0a0b0c0d", Role: raft.Learner, RaftAddr: "localhost:2222", HTTPAddr: "localhost:8222"},
+		}},
+	},
+	Entries: []raft.Entry{
+		{Index: 1, Term: 1, Kind: raft.EntryNoop},
+		{Index: 2, Term: 300, Kind: raft.EntryCommand, Data: []byte("set y 42")},
+		{Index: 3, Term: 301, Kind: raft.EntryCommand, Data: []byte(strings.Repeat("z", 400))},
+	},
 }
 
-func TestFormatIsThatOfTheGoldenFiles(t *testing.T) {
-	disk := golden()
-	for file, name := range goldenFiles {
-		got := render(file, read(t, disk, path.Join(dataDir, name)))
-		if *update {
-			require.NoError(t, os.WriteFile(file, got, 0o644))
+// countingReader yields the bytes 1, 2, 3 and so on. As Options.Random, it makes the instance ID and the salts easy
+// to recognize in a hex dump.
+type countingReader struct{ last byte }
+
+func (r *countingReader) Read(b []byte) (int, error) {
+	for k := range b {
+		r.last++
+		b[k] = r.last
+	}
+	return len(b), nil
+}
+
+// goldenDisk writes the sample directory, and leaves it open.
+func goldenDisk(t *testing.T) *simdisk.Disk {
+	t.Helper()
+	disk := newDisk()
+	opt := wal.Options{Node: "node1", SegmentBytes: goldenSegmentBytes, Random: &countingReader{}}
+	dir, err := wal.Open(disk, dataDir, opt)
+	require.NoError(t, err)
+	require.NoError(t, dir.SetCluster(goldenIdentity.Cluster, goldenIdentity.Founding))
+	mustSave(t, dir, raft.Save{Term: 1, VotedFor: "node1.01020304"})
+
+	// These two Saves share a frame, and an idle frame follows. Term 300 needs a varint of two bytes.
+	err = dir.Log().Save(
+		raft.Save{Term: 1, VotedFor: "node1.01020304", Entries: []raft.Entry{
+			{Index: 1, Term: 1, Kind: raft.EntryNoop},
+			{Index: 2, Term: 1, Kind: raft.EntryCommand, Data: []byte("set x 23")},
+		}},
+		raft.Save{Term: 300, TruncateFrom: 2, Entries: []raft.Entry{
+			{Index: 2, Term: 300, Kind: raft.EntryCommand, Data: []byte("set y 42")},
+		}},
+	)
+	require.NoError(t, err)
+	require.NoError(t, dir.Log().MarkIdle())
+
+	require.NoError(t, dir.Snapshots().Write(goldenState.Snapshot, snapshotData(goldenSnapshotData)))
+	mustSave(t, dir, raft.Save{Term: 301, VotedFor: "node2.0a0b0c0d", Snapshot: goldenState.Snapshot, KeepFrom: 1})
+
+	// This large entry begins a second segment, whose header summarizes the first segment.
+	mustSave(t, dir, raft.Save{Term: 301, VotedFor: "node2.0a0b0c0d", Entries: []raft.Entry{
+		{Index: 3, Term: 301, Kind: raft.EntryCommand, Data: []byte(strings.Repeat("z", 400))},
+	}})
+	return disk
+}
+
+func TestFormatMatchesTheGoldenFiles(t *testing.T) {
+	const advice = "give the format a new number, then run go test ./raft/wal -run Golden -update"
+	disk := goldenDisk(t)
+
+	for goldenFile, name := range goldenFiles {
+		got := readFile(t, disk, path.Join(dataDir, name))
+		if path.Ext(goldenFile) == ".hex" {
+			got = []byte(hex.Dump(got))
 		}
-		want, err := os.ReadFile(file)
+		if *update {
+			require.NoError(t, os.WriteFile(goldenFile, got, 0o644))
+		}
+
+		want, err := os.ReadFile(goldenFile)
 		require.NoError(t, err)
-		require.Equal(t, string(want), string(got),
-			"%s: existing data directories would break: give the format a new number, then run go test ./raft/wal -run Golden -update", file)
+		require.Equal(t, string(want), string(got), "%s: existing data directories would break: %s", goldenFile, advice)
 	}
 }
 
 func TestGoldenDirectoryOpens(t *testing.T) {
-	disk := golden()
-	disk.Crash(simdisk.LoseUnsynced)
-	d := mustOpen(t, disk, 1024)
-	require.Equal(t, wal.Identity{Node: "node1", Instance: "01020304", Cluster: "3f2a91bc", Founding: true}, d.Identity())
-	require.Equal(t, raft.Restored{Term: 301, VotedFor: "node2.0a0b0c0d", Snapshot: goldenSnapshot, Entries: []raft.Entry{
-		{Index: 1, Term: 1, Kind: raft.EntryNoop},
-		{Index: 2, Term: 300, Kind: raft.EntryCommand, Data: []byte("set y 42")},
-		{Index: 3, Term: 301, Kind: raft.EntryCommand, Data: []byte(strings.Repeat("z", 400))},
-	}}, d.Log().Restored())
-	var state []byte
-	require.NoError(t, d.Snapshots().Load(goldenSnapshot, into(&state)))
-	require.Equal(t, "x is 23, y is 42", string(state))
+	disk := goldenDisk(t)
+
+	dir, restored := crashAndReopen(t, disk, goldenSegmentBytes)
+
+	require.Equal(t, goldenIdentity, dir.Identity())
+	require.Equal(t, goldenState, restored)
+	require.Equal(t, goldenSnapshotData, string(mustLoad(t, dir, restored.Snapshot)))
 }
 
-// An older dbdb would skip commands that it does not know, so it must refuse the directory.
-func TestOlderDirectoryOpensAndGetsTheNewFormat(t *testing.T) {
-	disk := golden()
+// An older dbdb would skip commands that it does not know. So before such commands can be saved, Open raises the
+// format in identity.json, which makes an older dbdb reject the directory.
+func TestOpenUpgradesAnOlderDirectoryUnlessItIsReadOnly(t *testing.T) {
+	disk := goldenDisk(t)
 	disk.Crash(simdisk.LoseUnsynced)
-	name := path.Join(dataDir, "identity.json")
-	want := read(t, disk, name)
-	old, err := os.ReadFile("testdata/identity-1.json")
+	newFormat := readFile(t, disk, identityPath)
+	oldFormat, err := os.ReadFile("testdata/identity-1.json")
 	require.NoError(t, err)
-	disk.WriteFile(name, old)
-	opt := options(1024)
-	opt.ReadOnly = true
-	d, err := wal.Open(disk, dataDir, opt)
+	disk.WriteFile(identityPath, oldFormat)
+	readOnly := options(goldenSegmentBytes)
+	readOnly.ReadOnly = true
+
+	// A read-only Open reads the log, rejects writes, and keeps the old format.
+	dir, err := wal.Open(disk, dataDir, readOnly)
 	require.NoError(t, err)
-	require.Len(t, d.Log().Restored().Entries, 3)
-	require.Error(t, d.SetCluster("3f2a", false))
-	require.Error(t, d.Log().Save(raft.Save{Seq: 1, Term: 302}))
-	require.NoError(t, d.Close())
-	require.Equal(t, string(old), string(read(t, disk, name)), "after a look")
-	d = mustOpen(t, disk, 1024)
-	require.Equal(t, "01020304", d.Identity().Instance)
-	require.Len(t, d.Log().Restored().Entries, 3)
+	require.Equal(t, goldenState.Entries, dir.Log().Restored().Entries)
+	require.Error(t, dir.SetCluster("3f2a", notFounding))
+	require.Error(t, dir.Log().Save(raft.Save{Seq: 1, Term: goldenState.Term + 1}))
+	require.NoError(t, dir.Close())
+	require.Equal(t, string(oldFormat), string(readFile(t, disk, identityPath)))
+
+	// A normal Open keeps the identity and the log, and durably writes the new format.
+	dir = mustOpen(t, disk, goldenSegmentBytes)
+	require.Equal(t, goldenIdentity, dir.Identity())
+	require.Equal(t, goldenState.Entries, dir.Log().Restored().Entries)
 	disk.Crash(simdisk.LoseUnsynced)
-	require.Equal(t, string(want), string(read(t, disk, name)))
+	require.Equal(t, string(newFormat), string(readFile(t, disk, identityPath)))
 }

@@ -10,58 +10,92 @@ import (
 	"dbdb/tests/simdisk"
 )
 
-// installOfSize installs a snapshot at an index of term 1, and returns the size of its file.
-func installOfSize(t *testing.T, disk *simdisk.Disk, d *wal.Dir, index raft.Index, stateBytes int) int {
-	m := snapshotOf(index, 1)
-	require.NoError(t, d.Snapshots().Write(m, make(contents, stateBytes)))
-	save(t, d, raft.Save{Term: 1, Snapshot: m})
-	return len(read(t, disk, snapshotPath(m)))
+// This file tests the size of new segments. The log may become as large as the snapshot before it is compacted, so
+// small segments grow with the snapshot. Otherwise a directory would have thousands of them.
+
+// largeDataSize is the size of a snapshot's data that makes tiny segments grow, but not up to the default size.
+const largeDataSize = 100 * kibibyte
+
+// installWithDataSize installs a snapshot whose data has the given size.
+func installWithDataSize(t *testing.T, dir *wal.Dir, snapshot raft.Snapshot, size int) {
+	t.Helper()
+	require.NoError(t, dir.Snapshots().Write(snapshot, make(snapshotData, size)))
+	mustSave(t, dir, raft.Save{Term: snapshot.Term, Snapshot: snapshot})
 }
 
-// nextSegmentBytes appends an entry that fills a tiny segment, and returns the size of the active segment.
-func nextSegmentBytes(t *testing.T, disk *simdisk.Disk, d *wal.Dir, index raft.Index) int {
-	save(t, d, raft.Save{Term: 1, Entries: []raft.Entry{entry(index, 1, tiny)}})
-	all := segments(disk)
-	return len(read(t, disk, all[len(all)-1]))
+// rollAfter makes the WAL create a segment. It appends an entry after the snapshot that no tiny segment can hold.
+func rollAfter(t *testing.T, dir *wal.Dir, snapshot raft.Snapshot) {
+	t.Helper()
+	mustAppend(t, dir, entry{index: snapshot.Index + 1, term: snapshot.Term, size: tinySegment})
+}
+
+func fileSize(t *testing.T, disk *simdisk.Disk, name string) int {
+	t.Helper()
+	return len(readFile(t, disk, name))
 }
 
 func TestSmallSegmentsGrowToAQuarterOfTheSnapshot(t *testing.T) {
-	disk, d := newLog(t, tiny)
-	size := installOfSize(t, disk, d, 1, 100<<10)
-	require.Equal(t, size/4, nextSegmentBytes(t, disk, d, 2))
+	disk, dir := newDir(t, tinySegment)
+	snapshot := snapshotAt(entry{index: 1, term: 1})
+	installWithDataSize(t, dir, snapshot, largeDataSize)
+	snapshotSize := fileSize(t, disk, snapshotPath(snapshot))
+
+	rollAfter(t, dir, snapshot)
+
+	require.Equal(t, snapshotSize/4, fileSize(t, disk, newestSegment(disk)))
 }
 
-func TestSegmentsGrowWithTheSnapshotThatARestartFinds(t *testing.T) {
-	disk, d := newLog(t, tiny)
-	size := installOfSize(t, disk, d, 1, 100<<10)
-	d, _ = restart(t, disk, tiny)
-	require.Equal(t, size/4, nextSegmentBytes(t, disk, d, 2))
+func TestSmallSegmentsGrowToAQuarterOfARecoveredSnapshot(t *testing.T) {
+	disk, dir := newDir(t, tinySegment)
+	snapshot := snapshotAt(entry{index: 1, term: 1})
+	installWithDataSize(t, dir, snapshot, largeDataSize)
+	snapshotSize := fileSize(t, disk, snapshotPath(snapshot))
+
+	dir, _ = crashAndReopen(t, disk, tinySegment)
+	rollAfter(t, dir, snapshot)
+
+	require.Equal(t, snapshotSize/4, fileSize(t, disk, newestSegment(disk)))
 }
 
 func TestSegmentsGrowNoLargerThanTheDefault(t *testing.T) {
-	disk, d := newLog(t, tiny)
-	installOfSize(t, disk, d, 1, 17<<20)
-	require.Equal(t, 4<<20, nextSegmentBytes(t, disk, d, 2))
+	const defaultSegmentSize = 4 * mebibyte
+	disk, dir := newDir(t, tinySegment)
+	snapshot := snapshotAt(entry{index: 1, term: 1})
+	installWithDataSize(t, dir, snapshot, 4*defaultSegmentSize+mebibyte)
+
+	rollAfter(t, dir, snapshot)
+
+	require.Equal(t, defaultSegmentSize, fileSize(t, disk, newestSegment(disk)))
 }
 
+// Compaction cannot remove the active segment, so the WAL must roll early when the snapshot shrinks.
 func TestSmallSnapshotFreesAGrownSegment(t *testing.T) {
-	disk, d := newLog(t, tiny)
-	installOfSize(t, disk, d, 1, 100<<10)
-	nextSegmentBytes(t, disk, d, 2)
-	installOfSize(t, disk, d, 2, 0)
-	require.NoError(t, d.Close())
-	require.Len(t, segments(disk), 1)
-	require.Len(t, read(t, disk, segments(disk)[0]), tiny)
+	const noData = 0
+	disk, dir := newDir(t, tinySegment)
+	largeSnapshot := snapshotAt(entry{index: 1, term: 1})
+	installWithDataSize(t, dir, largeSnapshot, largeDataSize)
+	rollAfter(t, dir, largeSnapshot)
+
+	installWithDataSize(t, dir, snapshotAt(entry{index: 2, term: 1}), noData)
+	require.NoError(t, dir.Close()) // Close removes all obsolete segments.
+
+	require.Len(t, segmentFiles(disk), 1)
+	require.Equal(t, tinySegment, fileSize(t, disk, newestSegment(disk)))
 }
 
-// Release 1.3.0 left such directories.
+// Release 1.3.0 left directories with thousands of segments, and they must remain usable.
 func TestThousandsOfTinySegmentsOpenAndAreCompacted(t *testing.T) {
-	const entries = 6000
-	disk, _ := grown(t, entries)
-	require.GreaterOrEqual(t, len(segments(disk)), 2000)
-	d, restored := restart(t, disk, tiny)
-	require.Len(t, restored.Entries, entries)
-	installOfSize(t, disk, d, entries, 100<<10)
-	require.NoError(t, d.Close())
-	require.Len(t, segments(disk), 1)
+	const segments, entriesPerSegment = 2000, 3
+	const totalEntries = segments * entriesPerSegment
+	disk, _ := newDirWithEntries(t, totalEntries)
+	require.GreaterOrEqual(t, len(segmentFiles(disk)), segments)
+
+	dir, restored := crashAndReopen(t, disk, tinySegment)
+
+	require.Len(t, restored.Entries, totalEntries)
+
+	installWithDataSize(t, dir, snapshotAt(entry{index: totalEntries, term: 1}), largeDataSize)
+	require.NoError(t, dir.Close())
+
+	require.Len(t, segmentFiles(disk), 1)
 }

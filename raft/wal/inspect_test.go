@@ -16,183 +16,226 @@ import (
 	"dbdb/tests/simdisk"
 )
 
-// inspect runs in virtual time, so that the pauses between reads cost nothing.
+// This file tests Inspect, which reads a data directory without locking or changing it. A running node's writes can
+// look like corruption, so Inspect pauses and reads again before it reports a problem.
+
+// inspect runs Inspect in virtual time, so that the pauses between reads cost nothing.
 func inspect(t *testing.T, fsys wal.FS) (found wal.Inspection, err error) {
 	synctest.Test(t, func(*testing.T) { found, err = wal.InspectFS(fsys, dataDir) })
 	return found, err
 }
 
 func mustInspect(t *testing.T, fsys wal.FS) wal.Inspection {
+	t.Helper()
 	found, err := inspect(t, fsys)
 	require.NoError(t, err)
 	return found
 }
 
-func indexes(found wal.Inspection) (all []raft.Index) {
-	for _, e := range found.Entries {
-		all = append(all, e.Index)
+func indexesOf(log []raft.Entry) []raft.Index {
+	var indexes []raft.Index
+	for _, e := range log {
+		indexes = append(indexes, e.Index)
 	}
-	return all
+	return indexes
 }
 
-// threeFrames returns a directory whose only segment has one entry in each frame, and the frames' offsets.
-func threeFrames(t *testing.T) (disk *simdisk.Disk, segment string, offsets []int64) {
-	disk, d := newLog(t, large)
-	segment = segments(disk)[0]
+// diskWithThreeFrames returns a disk whose only segment holds the entries 1 to 3, each in its own frame.
+// frameStart[i] is the offset of the frame with entry i.
+func diskWithThreeFrames(t *testing.T) (disk *simdisk.Disk, frameStart map[raft.Index]int) {
+	t.Helper()
+	disk, dir := newDir(t, largeSegment)
+	frameStart = map[raft.Index]int{}
 	offset := wal.HeaderBytes
-	for i := range raft.Index(3) {
-		offsets = append(offsets, int64(offset))
-		save(t, d, raft.Save{Term: 1, Entries: []raft.Entry{entry(i+1, 1, 10)}})
-		offset = used(read(t, disk, segment))
+	for index := raft.Index(1); index <= 3; index++ {
+		frameStart[index] = offset
+		mustAppend(t, dir, entry{index: index, term: 1, size: 10})
+		offset = usedBytes(t, disk, newestSegment(disk))
 	}
-	return disk, segment, offsets
+	return disk, frameStart
 }
 
-func TestInspectLeavesOutWhatTheSnapshotCovers(t *testing.T) {
-	found := mustInspect(t, golden())
-	require.Equal(t, wal.Inspection{
-		Identity: wal.Identity{Node: "node1", Instance: "01020304", Cluster: "3f2a91bc", Founding: true},
-		Restored: raft.Restored{Term: 301, VotedFor: "node2.0a0b0c0d", Snapshot: goldenSnapshot, Entries: found.Entries},
-	}, found)
-	require.Equal(t, []raft.Index{3}, indexes(found))
-}
+func TestInspectOmitsTheEntriesThatTheSnapshotCovers(t *testing.T) {
+	disk := goldenDisk(t)
 
-func TestInspectReportsATornWrite(t *testing.T) {
-	disk, segment, offsets := threeFrames(t)
-	disk.Corrupt(segment, offsets[2]+wal.FrameHeaderBytes, 1)
 	found := mustInspect(t, disk)
-	require.Equal(t, []raft.Index{1, 2}, indexes(found))
-	require.Equal(t, offsets[2], found.Torn.Offset)
+
+	want := wal.Inspection{Identity: goldenIdentity, Restored: goldenState}
+	want.Entries = goldenState.Entries[goldenState.Snapshot.Index:]
+	require.Equal(t, want, found)
+}
+
+func TestInspectReportsABadNewestFrameAsATornWrite(t *testing.T) {
+	disk, frameStart := diskWithThreeFrames(t)
+	corruptByte(disk, newestSegment(disk), frameStart[3]+wal.FrameHeaderBytes)
+
+	found := mustInspect(t, disk)
+
+	require.Equal(t, []raft.Index{1, 2}, indexesOf(found.Entries))
+	require.EqualValues(t, frameStart[3], found.Torn.Offset)
 	require.Nil(t, found.Corrupt)
 }
 
 func TestInspectReturnsTheEntriesBeforeCorruption(t *testing.T) {
-	disk, segment, offsets := threeFrames(t)
-	disk.Corrupt(segment, offsets[1]+wal.FrameHeaderBytes, 1)
+	disk, frameStart := diskWithThreeFrames(t)
+	segment := newestSegment(disk)
+	corruptByte(disk, segment, frameStart[2]+wal.FrameHeaderBytes)
+
 	found := mustInspect(t, disk)
-	require.Equal(t, []raft.Index{1}, indexes(found))
+
+	require.Equal(t, []raft.Index{1}, indexesOf(found.Entries))
 	require.Equal(t, segment, found.Corrupt.File)
-	require.Equal(t, offsets[1], found.Corrupt.Offset)
+	require.EqualValues(t, frameStart[2], found.Corrupt.Offset)
 }
 
 func TestInspectFindsTheSnapshotOfACorruptWAL(t *testing.T) {
-	disk := golden()
-	disk.Corrupt(segments(disk)[0], wal.HeaderBytes, 1)
+	const firstFrameStart = wal.HeaderBytes
+	disk := goldenDisk(t)
+	corruptByte(disk, segmentFiles(disk)[0], firstFrameStart)
+
 	found := mustInspect(t, disk)
+
 	require.NotNil(t, found.Corrupt)
-	require.Equal(t, goldenSnapshot, found.Snapshot)
+	require.Equal(t, goldenState.Snapshot, found.Snapshot)
 }
 
 func TestInspectVerifiesTheWholeSnapshot(t *testing.T) {
-	disk := golden()
-	name := snapshotPath(goldenSnapshot)
-	disk.Corrupt(name, int64(len(read(t, disk, name))-1), 1)
+	disk := goldenDisk(t)
+	snapshotFile := snapshotPath(goldenState.Snapshot)
+	lastByte := len(readFile(t, disk, snapshotFile)) - 1
+	corruptByte(disk, snapshotFile, lastByte)
+
 	found := mustInspect(t, disk)
-	require.Equal(t, name, found.Corrupt.File)
-	require.Equal(t, []raft.Index{3}, indexes(found))
+
+	require.Equal(t, snapshotFile, found.Corrupt.File)
+	entriesAfterSnapshot := goldenState.Entries[goldenState.Snapshot.Index:]
+	require.Equal(t, entriesAfterSnapshot, found.Entries)
 }
 
 func TestInspectReadsTheLogWithoutAnIdentity(t *testing.T) {
-	disk, _, _ := threeFrames(t)
-	name := path.Join(dataDir, "identity.json")
-	disk.RemoveFile(name)
+	disk, _ := diskWithThreeFrames(t)
+	disk.RemoveFile(identityPath)
+
 	found := mustInspect(t, disk)
-	require.Equal(t, name, found.Corrupt.File)
-	require.Equal(t, []raft.Index{1, 2, 3}, indexes(found))
+
+	require.Equal(t, identityPath, found.Corrupt.File)
+	require.Equal(t, []raft.Index{1, 2, 3}, indexesOf(found.Entries))
 }
 
 func TestInspectReportsAnInterruptedInstallation(t *testing.T) {
-	disk, _, _ := threeFrames(t)
-	m := snapshotOf(2, 1)
-	disk.WriteFile(snapshotPath(m), fileOf(t, m, stateOf(m)))
+	disk, _ := diskWithThreeFrames(t)
+	snapshot := snapshotAt(entry{index: 2, term: 1})
+	publishWithoutRecord(t, disk, snapshot)
+
 	found := mustInspect(t, disk)
+
 	require.True(t, found.Installing)
-	require.Equal(t, m, found.Snapshot)
-	require.Equal(t, []raft.Index{3}, indexes(found))
+	require.Equal(t, snapshot, found.Snapshot)
+	require.Equal(t, []raft.Index{3}, indexesOf(found.Entries))
 }
 
-// busyFS lets a node take a step before each call with which a reader lists or opens files.
+// busyFS simulates a node that changes its files during an inspection. It calls beforeAccess whenever Inspect is
+// about to list a directory or open a file.
 type busyFS struct {
 	wal.FS
-	step func()
+	beforeAccess func()
 }
 
 func (b busyFS) ReadDir(dir string) ([]string, error) {
-	b.step()
+	b.beforeAccess()
 	return b.FS.ReadDir(dir)
 }
 
 func (b busyFS) Open(name string) (wal.File, error) {
-	b.step()
+	b.beforeAccess()
 	return b.FS.Open(name)
 }
 
-// compact appends an entry, and installs a snapshot of all entries before it.
-func compact(t *testing.T, d *wal.Dir, last raft.Index) {
-	save(t, d, raft.Save{Term: 1, Entries: []raft.Entry{entry(last, 1, 100)}})
-	install(t, d, 1, snapshotOf(last-1, 1))
-	require.NoError(t, d.Log().MarkIdle())
+// appendAndCompact appends an entry at the given index, and installs a snapshot of all earlier entries.
+func appendAndCompact(t *testing.T, dir *wal.Dir, index raft.Index) {
+	t.Helper()
+	mustAppend(t, dir, entry{index: index, term: 1, size: 100})
+	mustInstall(t, dir, snapshotAt(entry{index: index - 1, term: 1}))
+	require.NoError(t, dir.Log().MarkIdle())
 }
 
-func TestInspectTakesNoCompactionForDamage(t *testing.T) {
-	const entries = 7
-	for moment, reached := 1, true; reached; moment++ {
-		disk, d := grown(t, entries)
-		install(t, d, 1, snapshotOf(1, 1))
-		calls := 0
-		found := mustInspect(t, busyFS{disk, func() {
-			calls++
-			if calls == moment {
-				compact(t, d, entries+1)
-				compact(t, d, entries+2)
+func TestInspectDoesNotMistakeCompactionForCorruption(t *testing.T) {
+	const last = 7
+	// The node compacts its log before Inspect's first access, in the next run before the second access, and so on.
+	for compactAt := 1; ; compactAt++ {
+		disk, dir := newDirWithEntries(t, last)
+		mustInstall(t, dir, snapshotAt(entry{index: 1, term: 1}))
+		accesses := 0
+		fsys := busyFS{FS: disk, beforeAccess: func() {
+			accesses++
+			if accesses == compactAt {
+				appendAndCompact(t, dir, last+1)
+				appendAndCompact(t, dir, last+2)
 			}
-		}})
-		require.Nil(t, found.Corrupt, "compaction before call %d", moment)
+		}}
+
+		found := mustInspect(t, fsys)
+
+		require.Nil(t, found.Corrupt, "compaction before access %d", compactAt)
 		require.False(t, found.Installing)
 		require.Equal(t, found.Snapshot.Index+1, found.Entries[0].Index)
-		reached = calls >= moment
+		if accesses < compactAt {
+			break
+		}
 	}
 }
 
-func TestInspectTakesNoWriteInProgressForTorn(t *testing.T) {
-	disk, segment, offsets := threeFrames(t)
-	flip := func() { disk.Corrupt(segment, offsets[2]+wal.FrameHeaderBytes, 1) }
-	flip()
-	var found wal.Inspection
+func TestInspectDoesNotMistakeAWriteInProgressForATornWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		begin := time.Now()
-		finishWrite := sync.OnceFunc(flip)
-		found, _ = wal.InspectFS(busyFS{disk, func() {
-			if time.Since(begin) > 0 { // Virtual time passes only in the pause after the first read.
-				finishWrite()
+		// A flipped bit makes the newest frame look incomplete. Flipping the bit back completes the write.
+		disk, frameStart := diskWithThreeFrames(t)
+		flip := func() { corruptByte(disk, newestSegment(disk), frameStart[3]+wal.FrameHeaderBytes) }
+		flip()
+		completeWrite := sync.OnceFunc(flip)
+		start := time.Now()
+		fsys := busyFS{FS: disk, beforeAccess: func() {
+			if time.Since(start) > 0 { // Virtual time passes only in the pause after the first read.
+				completeWrite()
 			}
-		}}, dataDir)
+		}}
+
+		found, err := wal.InspectFS(fsys, dataDir)
+
+		require.NoError(t, err)
+		require.Nil(t, found.Torn)
+		require.Equal(t, []raft.Index{1, 2, 3}, indexesOf(found.Entries))
 	})
-	require.Nil(t, found.Torn)
-	require.Equal(t, []raft.Index{1, 2, 3}, indexes(found))
 }
 
-func TestInspectGivesUpOnANodeThatItCannotFollow(t *testing.T) {
-	disk, d := grown(t, 1)
+func TestInspectGivesUpIfTheDirectoryKeepsChanging(t *testing.T) {
 	last := raft.Index(1)
-	_, err := inspect(t, busyFS{disk, func() {
+	disk, dir := newDirWithEntries(t, last)
+	fsys := busyFS{FS: disk, beforeAccess: func() {
 		last++
-		compact(t, d, last)
-	}})
+		appendAndCompact(t, dir, last)
+	}}
+
+	_, err := inspect(t, fsys)
+
 	require.ErrorContains(t, err, "changes faster than it can be read")
 }
 
 func TestInspectCreatesNoDirectory(t *testing.T) {
-	dir := path.Join(t.TempDir(), "missing")
-	_, err := wal.Inspect(dir)
+	missing := path.Join(t.TempDir(), "missing")
+
+	_, err := wal.Inspect(missing)
+
 	require.ErrorIs(t, err, fs.ErrNotExist)
-	require.NoDirExists(t, dir)
+	require.NoDirExists(t, missing)
 }
 
+// Opening a named pipe for reading normally blocks until a writer opens the pipe too.
 func TestInspectDoesNotWaitForANamedPipe(t *testing.T) {
-	dir := t.TempDir()
-	require.NoError(t, syscall.Mkfifo(path.Join(dir, "identity.json"), 0o600))
-	found, err := wal.Inspect(dir)
+	dirPath := t.TempDir()
+	require.NoError(t, syscall.Mkfifo(path.Join(dirPath, "identity.json"), 0o600))
+
+	found, err := wal.Inspect(dirPath)
+
 	require.NoError(t, err)
 	require.NotNil(t, found.Corrupt)
 }

@@ -11,218 +11,311 @@ import (
 	"dbdb/tests/simdisk"
 )
 
-func TestSnapshotComesIntoForceWithItsSaveAndNotBefore(t *testing.T) {
-	disk, d := grown(t, 5)
-	m := snapshotOf(4, 1)
-	require.NoError(t, makeOwn(d, m))
-	d, r := restart(t, disk, tiny)
-	require.Zero(t, r.Snapshot)
-	require.Empty(t, filesIn(disk, "snapshots", ""))
+// This file tests the installation of a snapshot. A Save that names a complete snapshot file makes that snapshot
+// current, and lets the WAL remove older snapshots and the segments that the snapshot covers.
 
-	install(t, d, 1, m)
-	d, r = restart(t, disk, tiny)
-	require.Equal(t, m, r.Snapshot)
-	requireLoads(t, d, m)
-	require.Equal(t, raft.Index(5), lastIndex(r), "the entries after the snapshot stay")
+func TestSnapshotBecomesCurrentOnlyWithItsSave(t *testing.T) {
+	const last raft.Index = 5
+	disk, dir := newDirWithEntries(t, last)
+	snapshot := snapshotAt(entry{index: last - 1, term: 1})
+
+	// Without the Save, recovery discards the file.
+	require.NoError(t, writeSnapshot(dir, snapshot))
+	dir, restored := crashAndReopen(t, disk, tinySegment)
+
+	require.Zero(t, restored.Snapshot)
+	require.Empty(t, snapshotFiles(disk))
+
+	// With the Save, recovery restores the snapshot.
+	require.NoError(t, writeSnapshot(dir, snapshot))
+	mustSave(t, dir, raft.Save{Term: 1, Snapshot: snapshot})
+	dir, restored = crashAndReopen(t, disk, tinySegment)
+
+	require.Equal(t, snapshot, restored.Snapshot)
+	require.Equal(t, dataFor(snapshot), mustLoad(t, dir, snapshot))
+	require.Equal(t, last, lastIndex(restored), "the entry after the snapshot must remain")
 }
 
 func TestWholeSegmentsBelowKeepFromAndTheSnapshotAreRemoved(t *testing.T) {
-	for keep := raft.Index(0); keep <= 20; keep++ {
-		disk, d := grown(t, 20)
-		m := snapshotOf(17, 1)
-		require.NoError(t, makeOwn(d, m))
-		save(t, d, raft.Save{Term: 1, Snapshot: m, KeepFrom: keep})
-		require.NoError(t, d.Close())
-		_, r := restart(t, disk, tiny)
-		first := keep
-		if keep == 0 || keep > 18 {
-			first = 18
+	const last, entriesPerSegment raft.Index = 20, 3
+	snapshot := snapshotAt(entry{index: 17, term: 1})
+	for keepFrom := raft.Index(0); keepFrom <= last; keepFrom++ {
+		disk, dir := newDirWithEntries(t, last)
+		require.NoError(t, writeSnapshot(dir, snapshot))
+
+		mustSave(t, dir, raft.Save{Term: 1, Snapshot: snapshot, KeepFrom: keepFrom})
+		require.NoError(t, dir.Close()) // Close removes all obsolete segments.
+
+		firstNeeded := snapshot.Index + 1
+		if keepFrom != 0 {
+			firstNeeded = min(firstNeeded, keepFrom)
 		}
-		require.LessOrEqual(t, r.Entries[0].Index, first)
-		require.Greater(t, r.Entries[0].Index+4, first)
-		require.Equal(t, raft.Index(20), lastIndex(r))
+		_, restored := crashAndReopen(t, disk, tinySegment)
+		firstKept := restored.Entries[0].Index
+		require.LessOrEqual(t, firstKept, firstNeeded, "KeepFrom %d: needed entries were removed", keepFrom)
+		require.LessOrEqual(t, firstNeeded-firstKept, entriesPerSegment, "KeepFrom %d: too much was kept", keepFrom)
+		require.Equal(t, last, lastIndex(restored))
 	}
 }
 
-func TestEachSaveAndIdleMarkDurablyRemovesOneObsoleteSegment(t *testing.T) {
-	disk, d := grown(t, 309)
-	obsolete := segments(disk)[:100]
-	install(t, d, 1, snapshotOf(309, 1))
-	for k, oldest := range obsolete[1:] {
-		crashed := disk.Clone(scripted())
-		restart(t, crashed, tiny)
-		require.Equal(t, oldest, segments(crashed)[0])
-		if k%2 == 0 {
-			save(t, d, raft.Save{Term: raft.Term(2 + k)})
+// Each removal costs a sync, so removing all obsolete segments at once would hold up the Saves.
+func TestEachSaveAndMarkIdleDurablyRemovesOneObsoleteSegment(t *testing.T) {
+	const segments, entriesPerSegment, checkedSegments = 103, 3, 100
+	const last = segments * entriesPerSegment
+	disk, dir := newDirWithEntries(t, last)
+	obsolete := segmentFiles(disk)[:checkedSegments]
+
+	mustInstall(t, dir, snapshotAt(entry{index: last, term: 1})) // This Save removes the first segment.
+
+	for removed := 1; removed < len(obsolete); removed++ {
+		crashed := cloneDisk(disk)
+		crashAndReopen(t, crashed, tinySegment)
+		oldest := segmentFiles(crashed)[0]
+		require.Equal(t, obsolete[removed], oldest)
+
+		// Save and MarkIdle take turns at removing the next segment.
+		if removed%2 == 1 {
+			mustSave(t, dir, raft.Save{Term: raft.Term(1 + removed)})
 		} else {
-			require.NoError(t, d.Log().MarkIdle())
+			require.NoError(t, dir.Log().MarkIdle())
 		}
 	}
 }
 
-// Figure 13, rules 6 and 7.
-func TestLeadersSnapshotEmptiesTheLogUnlessTheLogHoldsItsLastEntry(t *testing.T) {
-	for name, c := range map[string]struct {
-		m    raft.Snapshot
-		last raft.Index
+// This test covers rules 6 and 7 of InstallSnapshot, in Figure 13 of the Raft paper.
+func TestLeadersSnapshotDiscardsTheLogUnlessTheLogHoldsItsLastEntry(t *testing.T) {
+	const last = 8 // The follower's log has the entries 1 to 8, all in term 1.
+	for name, tc := range map[string]struct {
+		snapshotEnd entry
+		wantLogKept bool
 	}{
-		"held":                       {snapshotOf(5, 1), 8},
-		"held, at the end":           {snapshotOf(8, 1), 8},
-		"another term at its index":  {snapshotOf(5, 2), 5},
-		"beyond the end of the log":  {snapshotOf(30, 2), 30},
-		"right after the log's end":  {snapshotOf(9, 1), 9},
-		"another term, at the end":   {snapshotOf(8, 2), 8},
-		"the first entry of the log": {snapshotOf(1, 1), 8},
+		"matches the first entry":       {snapshotEnd: entry{index: 1, term: 1}, wantLogKept: true},
+		"matches a middle entry":        {snapshotEnd: entry{index: 5, term: 1}, wantLogKept: true},
+		"matches the last entry":        {snapshotEnd: entry{index: last, term: 1}, wantLogKept: true},
+		"conflicts with a middle entry": {snapshotEnd: entry{index: 5, term: 2}},
+		"conflicts with the last entry": {snapshotEnd: entry{index: last, term: 2}},
+		"just beyond the log":           {snapshotEnd: entry{index: last + 1, term: 1}},
+		"far beyond the log":            {snapshotEnd: entry{index: 30, term: 2}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			disk, d := grown(t, 8)
-			m, _, err := receive(d, fileOf(t, c.m, stateOf(c.m)), 100)
+			disk, dir := newDirWithEntries(t, last)
+			sent := snapshotAt(tc.snapshotEnd)
+			file := encodeSnapshot(t, sent, dataFor(sent))
+			received, _, err := receiveSnapshot(dir, transfer{file: file, chunkSize: 100})
 			require.NoError(t, err)
-			save(t, d, raft.Save{Term: 2, Snapshot: m, Entries: []raft.Entry{entry(c.last+1, 2, 5)}})
-			d, r := restart(t, disk, tiny)
-			require.Equal(t, c.m, r.Snapshot)
-			require.Equal(t, c.last+1, lastIndex(r))
-			require.Equal(t, c.last == 8 && c.m.Term == 1, len(r.Entries) > 1)
-			requireLoads(t, d, m)
+			next := entry{index: sent.Index + 1, term: 2, size: 5}
+			if tc.wantLogKept {
+				next.index = last + 1
+			}
+
+			mustSave(t, dir, raft.Save{Term: 2, Snapshot: received, Entries: entries(next)})
+
+			dir, restored := crashAndReopen(t, disk, tinySegment)
+			require.Equal(t, sent, restored.Snapshot)
+			require.Equal(t, dataFor(sent), mustLoad(t, dir, received))
+			require.Equal(t, next.index, lastIndex(restored))
+			hasOldEntries := len(restored.Entries) > 1
+			require.Equal(t, tc.wantLogKept, hasOldEntries)
 		})
 	}
 }
 
-func TestSavesOfOneWriteStayInTheirOrder(t *testing.T) {
-	disk, d := grown(t, 3)
-	own, received := snapshotOf(4, 2), snapshotOf(9, 3)
-	require.NoError(t, makeOwn(d, own))
-	require.NoError(t, makeOwn(d, received))
-	require.NoError(t, d.Log().Write(
-		raft.Save{Term: 2, Entries: []raft.Entry{entry(4, 2, 5), entry(5, 2, 5)}},
-		raft.Save{Term: 2, Snapshot: own},
-		raft.Save{Term: 2, Entries: []raft.Entry{entry(6, 2, 5)}},
-		raft.Save{Term: 4, VotedFor: "node1.0", TruncateFrom: 6, Snapshot: received},
-		raft.Save{Term: 4, VotedFor: "node1.0", Entries: []raft.Entry{entry(10, 4, 5)}},
-	))
-	require.NoError(t, d.Log().Sync())
-	_, r := restart(t, disk, tiny)
-	require.Equal(t, raft.Restored{Term: 4, VotedFor: "node1.0", Snapshot: received, Entries: []raft.Entry{entry(10, 4, 5)}}, r)
+func TestOneWriteAppliesEntriesAndSnapshotsInOrder(t *testing.T) {
+	disk, dir := newDirWithEntries(t, 3)
+	withinLog := snapshotAt(entry{index: 4, term: 2})
+	beyondLog := snapshotAt(entry{index: 9, term: 3})
+	require.NoError(t, writeSnapshot(dir, withinLog))
+	require.NoError(t, writeSnapshot(dir, beyondLog))
+	finalEntries := entries(entry{index: 10, term: 4, size: 5})
+
+	err := dir.Log().Write(
+		raft.Save{Term: 2, Entries: entries(entry{index: 4, term: 2, size: 5}, entry{index: 5, term: 2, size: 5})},
+		raft.Save{Term: 2, Snapshot: withinLog},
+		raft.Save{Term: 2, Entries: entries(entry{index: 6, term: 2, size: 5})},
+		raft.Save{Term: 4, VotedFor: "node1.0", TruncateFrom: 6, Snapshot: beyondLog},
+		raft.Save{Term: 4, VotedFor: "node1.0", Entries: finalEntries},
+	)
+	require.NoError(t, err)
+	require.NoError(t, dir.Log().Sync())
+
+	_, restored := crashAndReopen(t, disk, tinySegment)
+	require.Equal(t, raft.Restored{Term: 4, VotedFor: "node1.0", Snapshot: beyondLog, Entries: finalEntries}, restored)
 }
 
-func TestSnapshotThatContradictsTheLogEndsIt(t *testing.T) {
-	other := snapshotOf(7, 2)
-	other.Configuration = snapshotOf(6, 2).Configuration
-	for name, bad := range map[string]raft.Save{
-		"older than the one in force":         {Term: 2, Snapshot: snapshotOf(3, 1)},
-		"the one in force again":              {Term: 2, Snapshot: snapshotOf(5, 2)},
-		"another at the same index":           {Term: 3, Snapshot: snapshotOf(5, 3)},
-		"of an older term":                    {Term: 2, Snapshot: snapshotOf(7, 1)},
-		"of a term beyond currentTerm":        {Term: 2, Snapshot: snapshotOf(7, 3)},
-		"of no term":                          {Term: 2, Snapshot: snapshotOf(7, 0)},
-		"never written":                       {Term: 2, Snapshot: snapshotOf(6, 2)},
-		"with another configuration":          {Term: 2, Snapshot: other},
-		"together with another contradiction": {Term: 2, Snapshot: snapshotOf(7, 2), TruncateFrom: 99},
-		"with a hole after it":                {Term: 2, Snapshot: snapshotOf(7, 2), Entries: []raft.Entry{entry(9, 2, 1)}},
-		"truncating what another covers":      {Term: 2, TruncateFrom: 5},
+func TestInvalidSnapshotSaveFailsTheLogAndKeepsTheCurrentSnapshot(t *testing.T) {
+	current := snapshotAt(entry{index: 5, term: 2})
+	log := entries(entry{index: 6, term: 2, size: 1})
+
+	// These snapshots get files, so that a missing file is not the reason why their Saves fail.
+	valid := snapshotAt(entry{index: 7, term: 2})
+	olderIndex := snapshotAt(entry{index: 3, term: 1})
+	sameIndex := snapshotAt(entry{index: 5, term: 3})
+	olderTerm := snapshotAt(entry{index: 7, term: 1})
+	futureTerm := snapshotAt(entry{index: 7, term: 3})
+	withFiles := []raft.Snapshot{olderIndex, current, sameIndex, olderTerm, valid, futureTerm}
+
+	withoutFile := snapshotAt(entry{index: 6, term: 2})
+	unlikeItsFile := valid
+	unlikeItsFile.Configuration = withoutFile.Configuration
+
+	for name, invalid := range map[string]raft.Save{
+		"older index":                    {Term: 2, Snapshot: olderIndex},
+		"current snapshot again":         {Term: 2, Snapshot: current},
+		"same index in a later term":     {Term: 3, Snapshot: sameIndex},
+		"older term":                     {Term: 2, Snapshot: olderTerm},
+		"term above currentTerm":         {Term: 2, Snapshot: futureTerm},
+		"term 0":                         {Term: 2, Snapshot: snapshotAt(entry{index: 7, term: 0})},
+		"file was never written":         {Term: 2, Snapshot: withoutFile},
+		"file has another configuration": {Term: 2, Snapshot: unlikeItsFile},
+		"truncation beyond the log":      {Term: 2, Snapshot: valid, TruncateFrom: 99},
+		"gap after the snapshot":         {Term: 2, Snapshot: valid, Entries: entries(entry{index: 9, term: 2, size: 1})},
+		"truncation of a covered entry":  {Term: 2, TruncateFrom: current.Index},
 	} {
 		t.Run(name, func(t *testing.T) {
-			disk, d := newLog(t, large)
-			require.NoError(t, makeOwn(d, snapshotOf(5, 2)))
-			save(t, d, raft.Save{Term: 2, Snapshot: snapshotOf(5, 2), Entries: []raft.Entry{entry(6, 2, 1)}})
-			for _, m := range []raft.Snapshot{snapshotOf(3, 1), snapshotOf(5, 2), snapshotOf(5, 3), snapshotOf(7, 1), snapshotOf(7, 2), snapshotOf(7, 3)} {
-				require.NoError(t, makeOwn(d, m))
+			disk, dir := newDir(t, largeSegment)
+			require.NoError(t, writeSnapshot(dir, current))
+			mustSave(t, dir, raft.Save{Term: 2, Snapshot: current, Entries: log})
+			for _, snapshot := range withFiles {
+				require.NoError(t, writeSnapshot(dir, snapshot))
 			}
-			err := d.Log().Save(bad)
+
+			err := dir.Log().Save(invalid)
+			laterErr := dir.Log().Save(raft.Save{Term: 9})
+
 			require.Error(t, err)
-			require.Equal(t, err, d.Log().Save(raft.Save{Term: 9}))
+			require.Equal(t, err, laterErr, "a failed Log must reject even a valid Save")
+
 			disk.Crash(simdisk.KeepAll)
-			d = mustOpen(t, disk, large)
-			r := d.Log().Restored()
-			require.Equal(t, snapshotOf(5, 2), r.Snapshot)
-			require.Equal(t, []raft.Entry{entry(6, 2, 1)}, r.Entries)
-			requireLoads(t, d, r.Snapshot)
+			dir = mustOpen(t, disk, largeSegment)
+			restored := dir.Log().Restored()
+			require.Equal(t, current, restored.Snapshot)
+			require.Equal(t, log, restored.Entries)
+			require.Equal(t, dataFor(current), mustLoad(t, dir, current))
 		})
 	}
 }
 
-func TestOnlyTheNewestSnapshotStays(t *testing.T) {
-	disk, d := grown(t, 8)
-	for _, index := range []raft.Index{2, 3, 5} {
-		require.NoError(t, makeOwn(d, snapshotOf(index, 1)))
+func TestInstallationRemovesOnlyOlderSnapshots(t *testing.T) {
+	disk, dir := newDirWithEntries(t, 8)
+	oldest := snapshotAt(entry{index: 2, term: 1})
+	neverInstalled := snapshotAt(entry{index: 3, term: 1})
+	newest := snapshotAt(entry{index: 5, term: 1})
+	all := []raft.Snapshot{oldest, neverInstalled, newest}
+	for _, snapshot := range all {
+		require.NoError(t, writeSnapshot(dir, snapshot))
 	}
-	save(t, d, raft.Save{Term: 1, Snapshot: snapshotOf(2, 1)})
-	require.Len(t, filesIn(disk, "snapshots", ""), 3, "newer ones wait for their Save")
-	save(t, d, raft.Save{Term: 1, Snapshot: snapshotOf(5, 1)})
-	require.Equal(t, []string{snapshotPath(snapshotOf(5, 1))}, filesIn(disk, "snapshots", ""))
-	_, _, err := d.Snapshots().ReadAt(2, 1, 0)
+
+	mustSave(t, dir, raft.Save{Term: 1, Snapshot: oldest})
+
+	require.Len(t, snapshotFiles(disk), len(all), "a later Save may still name a newer snapshot")
+
+	mustSave(t, dir, raft.Save{Term: 1, Snapshot: newest})
+
+	require.Equal(t, []string{snapshotPath(newest)}, snapshotFiles(disk))
+	_, _, err := dir.Snapshots().ReadAt(oldest.Index, oldest.Term, 0)
 	require.ErrorIs(t, err, fs.ErrNotExist)
 }
 
-// A truncation in the first segment that remains may reach back into those that were removed;
-// and if the power fails during the removal, the next segment may begin right after it.
-// The entries that follow may have older terms than those that were truncated (Figure 8, e).
-func TestTruncationBelowTheFirstRemainingEntry(t *testing.T) {
-	for from := raft.Index(2); from <= 10; from++ {
-		for _, size := range []int{1, 600} {
-			disk, d := newLog(t, tiny+130)
-			var state raft.Restored
-			then := func(s raft.Save) {
-				state = after(state, s)
-				save(t, d, s)
-			}
-			for i := raft.Index(1); i <= 10; i++ {
-				term := raft.Term(1)
-				if i >= from {
-					term = 4
+// After compaction, recovery may replay a truncation that reaches back into a removed segment. Recovery then does
+// not know the term of the log's last entry. It must still accept the entries that follow, even though their term
+// is lower than the term of the truncated entries.
+func TestRecoveryReplaysATruncationThatReachesIntoARemovedSegment(t *testing.T) {
+	// A large entry begins a new segment right after the truncation, and a small entry usually does not.
+	const smallEntry, largeEntry = 1, 600
+	install := raft.Save{Term: 5, Snapshot: snapshotAt(entry{index: 11, term: 2})}
+
+	for truncateFrom := raft.Index(2); truncateFrom <= 10; truncateFrom++ {
+		for _, size := range []int{smallEntry, largeEntry} {
+			original, before := diskWithReplacedEntries(t, entry{index: truncateFrom, term: 2, size: size})
+			after := applySave(before, install)
+
+			// The power fails at each operation of the installation in turn, until the installation succeeds.
+			for cutAt := 1; ; cutAt++ {
+				disk := original.Clone(seededRand(1))
+				dir := mustOpen(t, disk, threeEntrySegment)
+				require.NoError(t, writeSnapshot(dir, install.Snapshot))
+				disk.CutPower(cutAt)
+
+				err := dir.Log().Save(install)
+				_, restored := crashAndReopen(t, disk, tinySegment)
+
+				if err == nil {
+					requireSameState(t, after, restored)
+					require.Greater(t, restored.Entries[0].Index, raft.Index(1), "the first segment must be removed")
+					break
 				}
-				then(raft.Save{Term: 4, Entries: []raft.Entry{entry(i, term, 100)}})
+				isBeforeOrAfter := sameState(before, restored) || sameState(after, restored)
+				require.True(t, isBeforeOrAfter, "a power cut at operation %d left the state %v", cutAt, restored)
 			}
-			then(raft.Save{Term: 5, TruncateFrom: from})
-			for i := from; i <= 12; i++ {
-				then(raft.Save{Term: 5, Entries: []raft.Entry{entry(i, 2, size)}})
-				size = 1
-			}
-			require.NoError(t, d.Close())
-			cutPowerDuringInstall(t, disk, state, raft.Save{Term: 5, Snapshot: snapshotOf(11, 2)})
 		}
 	}
 }
 
-// cutPowerDuringInstall saves s with the power cut at each of its operations.
-func cutPowerDuringInstall(t *testing.T, before *simdisk.Disk, state raft.Restored, s raft.Save) {
+// diskWithReplacedEntries returns a disk with a closed directory, and the directory's state. The log first had ten
+// entries, which were of term 4 from firstNew.index on. The leader of term 5 then replaced the entries of term 4
+// with firstNew and its successors, up to index 12.
+func diskWithReplacedEntries(t *testing.T, firstNew entry) (*simdisk.Disk, raft.Restored) {
 	t.Helper()
-	for n := 1; ; n++ {
-		disk := before.Clone(seeded(1))
-		d := mustOpen(t, disk, tiny+130)
-		require.NoError(t, makeOwn(d, s.Snapshot))
-		disk.CutPower(n)
-		err := d.Log().Save(s)
-		_, r := restart(t, disk, tiny)
-		if err == nil {
-			requireSame(t, after(state, s), r)
-			require.Greater(t, r.Entries[0].Index, raft.Index(1))
-			return
-		}
-		require.True(t, same(state, r) || same(after(state, s), r), "operation %d: %v", n, r)
+	disk, dir := newDir(t, threeEntrySegment)
+	var state raft.Restored
+	save := func(s raft.Save) {
+		mustSave(t, dir, s)
+		state = applySave(state, s)
 	}
+
+	for index := raft.Index(1); index < firstNew.index; index++ {
+		save(raft.Save{Term: 4, Entries: entries(entry{index: index, term: 1, size: 100})})
+	}
+	for index := firstNew.index; index <= 10; index++ {
+		save(raft.Save{Term: 4, Entries: entries(entry{index: index, term: 4, size: 100})})
+	}
+
+	save(raft.Save{Term: 5, TruncateFrom: firstNew.index})
+	save(raft.Save{Term: 5, Entries: entries(firstNew)})
+	for index := firstNew.index + 1; index <= 12; index++ {
+		save(raft.Save{Term: 5, Entries: entries(entry{index: index, term: firstNew.term, size: 1})})
+	}
+	require.NoError(t, dir.Close())
+	return disk, state
 }
 
+// The Log remembers where each term begins, in order to validate Saves. That list must not grow forever.
 func TestTermsBelowASnapshotAreForgotten(t *testing.T) {
-	_, d := newLog(t, 1<<20)
-	for i := range raft.Index(100) {
-		save(t, d, raft.Save{Term: raft.Term(i + 1), Entries: []raft.Entry{entry(i+1, raft.Term(i+1), 1)}})
+	const lastTerm, snapshotTerm = 100, 97
+	_, dir := newDir(t, mebibyte)
+	for term := raft.Term(1); term <= lastTerm; term++ {
+		mustAppend(t, dir, entry{index: raft.Index(term), term: term, size: 1})
 	}
-	require.Equal(t, 101, wal.Terms(d.Log()))
-	install(t, d, 100, snapshotOf(97, 97))
-	require.Equal(t, 4, wal.Terms(d.Log()))
-	save(t, d, raft.Save{Term: 100, TruncateFrom: 98})
-	require.Error(t, d.Log().Save(raft.Save{Term: 100, Entries: []raft.Entry{entry(98, 96, 1)}}), "the snapshot's term is still known")
+	require.Equal(t, lastTerm+1, wal.RememberedTerms(dir.Log()), "the count includes term 0 of the empty log")
+	snapshot := snapshotAt(entry{index: snapshotTerm, term: snapshotTerm})
+	require.NoError(t, writeSnapshot(dir, snapshot))
+
+	mustSave(t, dir, raft.Save{Term: lastTerm, Snapshot: snapshot})
+
+	require.Equal(t, lastTerm-snapshotTerm+1, wal.RememberedTerms(dir.Log()))
+
+	// The Log still knows the snapshot's own term, so it rejects an entry with a lower term right after the snapshot.
+	stale := entry{index: snapshot.Index + 1, term: snapshotTerm - 1, size: 1}
+	mustSave(t, dir, raft.Save{Term: lastTerm, TruncateFrom: stale.index})
+	err := dir.Log().Save(raft.Save{Term: lastTerm, Entries: entries(stale)})
+	require.Error(t, err)
 }
 
-func TestLongNodeIDFitsIntoASegmentsHeader(t *testing.T) {
-	disk, d := newLog(t, tiny)
+// Once the first segment is removed, recovery starts from the vote in the next segment's header.
+func TestLongestNodeIDFitsIntoASegmentsHeader(t *testing.T) {
+	const term = 7
 	vote := raft.NodeID(make([]byte, raft.MaxNodeIDBytes))
-	save(t, d, raft.Save{Term: 7, VotedFor: vote, Entries: []raft.Entry{entry(1, 7, 10)}},
-		raft.Save{Term: 7, VotedFor: vote, Entries: []raft.Entry{entry(2, 7, 200)}})
-	require.NoError(t, makeOwn(d, snapshotOf(2, 7)))
-	save(t, d, raft.Save{Term: 7, VotedFor: vote, Snapshot: snapshotOf(2, 7)})
-	require.NotContains(t, segments(disk), wal.SegmentName(dataDir, 1))
-	_, r := restart(t, disk, tiny)
-	require.Equal(t, vote, r.VotedFor)
+	inFirstSegment := entry{index: 1, term: term, size: 10}
+	inNextSegment := entry{index: 2, term: term, size: 200}
+	snapshot := snapshotAt(inNextSegment)
+	disk, dir := newDir(t, tinySegment)
+	mustSave(t, dir, raft.Save{Term: term, VotedFor: vote, Entries: entries(inFirstSegment)})
+	mustSave(t, dir, raft.Save{Term: term, VotedFor: vote, Entries: entries(inNextSegment)})
+	require.NoError(t, writeSnapshot(dir, snapshot))
+	mustSave(t, dir, raft.Save{Term: term, VotedFor: vote, Snapshot: snapshot})
+	require.NotContains(t, segmentFiles(disk), wal.SegmentPath(dataDir, 1))
+
+	_, restored := crashAndReopen(t, disk, tinySegment)
+
+	require.Equal(t, vote, restored.VotedFor)
 }

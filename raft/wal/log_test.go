@@ -10,198 +10,272 @@ import (
 	"dbdb/tests/simdisk"
 )
 
-func TestLogOverSeveralSegmentsComesBack(t *testing.T) {
+// This file tests the WAL's write path: what a Log stores, when the data becomes durable, and how a Log fails.
+
+// opsPerFrame is the number of disk operations that a durable frame costs: one write and one sync.
+const opsPerFrame = 2
+
+func TestLogOfSeveralSegmentsIsRestored(t *testing.T) {
+	const savesPerReopen = 7
 	t.Chdir(t.TempDir())
-	for name, fsys := range map[string]wal.FS{"simulated": simdisk.New(scripted()), "real": wal.OS{}} {
+	for name, fsys := range map[string]wal.FS{"simulated disk": newDisk(), "real disk": wal.OS{}} {
 		t.Run(name, func(t *testing.T) {
-			h := several(60)
-			d := mustOpen(t, fsys, tiny)
-			requireSame(t, raft.Restored{}, d.Log().Restored())
-			for k, s := range h.saves {
-				save(t, d, s)
-				if k%7 == 0 {
-					require.NoError(t, d.Close())
-					d = mustOpen(t, fsys, tiny)
-					require.Nil(t, d.Repaired())
-					requireSame(t, h.states[k+1], d.Log().Restored())
+			w := workloadOfLength(60)
+			dir := mustOpen(t, fsys, tinySegment)
+			requireSameState(t, raft.Restored{}, dir.Log().Restored())
+
+			for k, save := range w.saves {
+				mustSave(t, dir, save)
+
+				if k%savesPerReopen == 0 {
+					require.NoError(t, dir.Close())
+					dir = mustOpen(t, fsys, tinySegment)
+					require.Nil(t, dir.Repaired())
+					requireSameState(t, w.stateAfter[k+1], dir.Log().Restored())
 				}
 			}
-			require.NoError(t, d.Close())
+			require.NoError(t, dir.Close())
 		})
 	}
 }
 
-func TestEntriesOfEveryKindComeBack(t *testing.T) {
+func TestEntriesOfEveryKindAreRestored(t *testing.T) {
 	configuration := raft.Configuration{Members: []raft.Member{{ID: "node1.0", Role: raft.Voter}}}
-	s := raft.Save{Term: 3, VotedFor: "node1.0", Entries: []raft.Entry{
+	log := []raft.Entry{
 		{Index: 1, Term: 1, Kind: raft.EntryNoop},
 		{Index: 2, Term: 2, Kind: raft.EntryConfiguration, Data: configuration.Encode()},
 		{Index: 3, Term: 2, Kind: raft.EntryCommand},
-	}}
-	disk, d := newLog(t, large)
-	save(t, d, s)
-	_, r := restart(t, disk, large)
-	require.Equal(t, raft.Restored{Term: 3, VotedFor: "node1.0", Entries: s.Entries}, r)
+	}
+	disk, dir := newDir(t, largeSegment)
+	mustSave(t, dir, raft.Save{Term: 3, VotedFor: "node1.0", Entries: log})
+
+	_, restored := crashAndReopen(t, disk, largeSegment)
+
+	require.Equal(t, raft.Restored{Term: 3, VotedFor: "node1.0", Entries: log}, restored)
 }
 
-// A new server saves its first members, and starts with them.
-func TestRestoredHasWhatWasSavedBefore(t *testing.T) {
-	_, d := newLog(t, large)
-	first := raft.Bootstrap(raft.Member{ID: "a"}, raft.Member{ID: "b"})
-	save(t, d, first)
-	require.Equal(t, raft.Restored{Term: first.Term, Entries: first.Entries}, d.Log().Restored())
+// A new server saves its initial configuration, and then starts from Restored without reopening the directory.
+func TestRestoredIncludesTheSavesSinceOpen(t *testing.T) {
+	_, dir := newDir(t, largeSegment)
+	bootstrap := raft.Bootstrap(raft.Member{ID: "a"}, raft.Member{ID: "b"})
+	mustSave(t, dir, bootstrap)
+
+	restored := dir.Log().Restored()
+
+	require.Equal(t, raft.Restored{Term: bootstrap.Term, Entries: bootstrap.Entries}, restored)
 }
 
-func TestRestoredIsHandedOverOnce(t *testing.T) {
-	_, d := newLog(t, large)
-	d.Log().Restored()
-	require.Panics(t, func() { d.Log().Restored() })
+func TestRestoredPanicsIfCalledTwice(t *testing.T) {
+	_, dir := newDir(t, largeSegment)
+	dir.Log().Restored()
+
+	require.Panics(t, func() { dir.Log().Restored() })
 }
 
 func TestSeveralSavesTakeOneWriteAndOneSync(t *testing.T) {
-	h := several(5)
-	disk, d := newLog(t, large)
-	before := disk.Ops()
-	require.NoError(t, d.Log().Write(h.saves...))
-	require.NoError(t, d.Log().Sync())
-	require.Equal(t, 2, disk.Ops()-before)
-	_, r := restart(t, disk, large)
-	requireSame(t, h.now(), r)
+	w := workloadOfLength(5)
+	disk, dir := newDir(t, largeSegment)
+	opsBefore := disk.Ops()
+
+	require.NoError(t, dir.Log().Write(w.saves...))
+	require.NoError(t, dir.Log().Sync())
+
+	require.Equal(t, opsPerFrame, disk.Ops()-opsBefore)
+	_, restored := crashAndReopen(t, disk, largeSegment)
+	requireSameState(t, w.finalState(), restored)
 }
 
-func TestWriteIsDurableAfterSyncOrTheNextWrite(t *testing.T) {
-	h := several(4)
-	disk, d := newLog(t, large)
-	for _, s := range h.saves[:3] {
-		require.NoError(t, d.Log().Write(s))
+func TestWriteSyncsThePreviousFrame(t *testing.T) {
+	w := workloadOfLength(4)
+	disk, dir := newDir(t, largeSegment)
+	for _, save := range w.saves[:3] {
+		require.NoError(t, dir.Log().Write(save))
 	}
-	disk.FailNext(simdisk.OpSync, errBroken)
-	require.ErrorIs(t, d.Log().Write(h.saves[3]), errBroken)
-	_, r := restart(t, disk, large)
-	requireSame(t, h.states[2], r)
+	disk.FailNext(simdisk.OpSync, errInjected)
+
+	err := dir.Log().Write(w.saves[3])
+
+	// The fourth Write failed to sync the third frame. The earlier Writes synced the first two frames.
+	require.ErrorIs(t, err, errInjected)
+	_, restored := crashAndReopen(t, disk, largeSegment)
+	requireSameState(t, w.stateAfter[2], restored)
 }
 
-func TestFrameLargerThanASegmentGetsOneOfItsOwn(t *testing.T) {
-	h := several(3)
-	h.next(5, 0, 3, 10_000)
-	h.next(5, 0, 1, 10)
-	disk := filled(t, h, tiny)
-	requireSame(t, h.now(), mustOpen(t, disk, tiny).Log().Restored())
-	require.Len(t, segments(disk), 3)
-	require.Greater(t, len(read(t, disk, segments(disk)[1])), 30_000)
+func TestOversizedFrameGetsItsOwnSegment(t *testing.T) {
+	oversized := step{term: 5, entries: 3, entrySize: 10_000}
+	w := workloadOfLength(3)
+	w.add(oversized)
+	w.add(step{term: 5, entries: 1, entrySize: 10})
+
+	disk := diskWithWorkload(t, w, tinySegment)
+	dir := mustOpen(t, disk, tinySegment)
+
+	requireSameState(t, w.finalState(), dir.Log().Restored())
+	segments := segmentFiles(disk)
+	require.Len(t, segments, 3, "the frames before and after the oversized frame must be in other segments")
+	require.Greater(t, len(readFile(t, disk, segments[1])), oversized.entries*oversized.entrySize)
 }
 
-// Entries of some sizes leave no room for an idle mark, or for the next frame. The header of
-// the next segment proves as much as the mark.
-func TestFramesThatJustFitOrJustDoNot(t *testing.T) {
-	for size := 150; size < 300; size++ {
-		h := newHistory()
-		h.next(1, 0, 1, size)
-		h.next(1, 0, 1, 1)
-		disk, d := newLog(t, tiny)
-		save(t, d, h.saves[0])
-		require.NoError(t, d.Log().MarkIdle())
-		damaged := disk.Clone(scripted())
-		damaged.Crash(simdisk.LoseUnsynced)
-		damaged.Corrupt(segments(damaged)[0], wal.HeaderBytes+wal.FrameHeaderBytes+5, 1)
-		refused(t, damaged, tiny, "an entry of %d bytes", size)
-		_, r := restart(t, disk, tiny)
-		requireSame(t, h.states[1], r)
-		requireSame(t, h.now(), mustOpen(t, filled(t, h, tiny), tiny).Log().Restored())
+// Over this range of entry sizes, a frame goes from leaving ample room in a tiny segment to not fitting at all.
+const roomyEntrySize, overflowingEntrySize = 150, 300
+
+func TestSavesAreRestoredHoweverFullTheSegmentIs(t *testing.T) {
+	for size := roomyEntrySize; size < overflowingEntrySize; size++ {
+		w := newWorkload(step{term: 1, entries: 1, entrySize: size}, step{term: 1, entries: 1, entrySize: 1})
+		disk := diskWithWorkload(t, w, tinySegment)
+
+		dir := mustOpen(t, disk, tinySegment)
+
+		requireSameState(t, w.finalState(), dir.Log().Restored())
 	}
 }
 
-func TestMarkIdleWritesOnlyWithoutEvidence(t *testing.T) {
-	disk, d := newLog(t, large)
-	save(t, d, raft.Save{Term: 1})
-	before := disk.Ops()
-	require.NoError(t, d.Log().MarkIdle())
-	require.NoError(t, d.Log().MarkIdle())
-	require.Equal(t, 2, disk.Ops()-before)
+// MarkIdle leaves evidence that the newest frame was synced, so that recovery can tell corruption from a torn write.
+// If an idle frame does not fit, MarkIdle rolls, and the next segment's header is the evidence.
+func TestMarkIdleLeavesEvidenceHoweverFullTheSegmentIs(t *testing.T) {
+	const insideFirstPayload = wal.HeaderBytes + wal.FrameHeaderBytes + 5
+	for size := roomyEntrySize; size < overflowingEntrySize; size++ {
+		w := newWorkload(step{term: 1, entries: 1, entrySize: size})
+		disk, dir := newDir(t, tinySegment)
+		mustSave(t, dir, w.saves...)
 
-	d, _ = restart(t, disk, large)
-	before = disk.Ops()
-	require.NoError(t, d.Log().MarkIdle())
-	require.Equal(t, before, disk.Ops())
-}
+		require.NoError(t, dir.Log().MarkIdle())
+		disk.Crash(simdisk.LoseUnsynced)
 
-func TestTermMayGoBackInANewCluster(t *testing.T) {
-	disk, d := newLog(t, tiny)
-	old := raft.Save{Term: 9, VotedFor: "node2.0", Entries: []raft.Entry{entry(1, 4, 100)}}
-	recovered := raft.Save{Term: 5, Entries: []raft.Entry{entry(2, 5, 10)}}
-	later := raft.Save{Term: 6, VotedFor: "node1.0", Entries: []raft.Entry{entry(3, 6, 200)}} // in the next segment
-	save(t, d, old)
-	require.NoError(t, d.Log().SaveRecovered(recovered))
-	d, r := restart(t, disk, tiny)
-	want := raft.Restored{}.After(old).After(recovered)
-	requireSame(t, want, r)
-	save(t, d, later)
-	_, r = restart(t, disk, tiny)
-	requireSame(t, want.After(later), r)
-}
+		corrupted := cloneDisk(disk)
+		corruptByte(corrupted, segmentFiles(corrupted)[0], insideFirstPayload)
+		_, err := wal.Open(corrupted, dataDir, options(tinySegment))
+		requireCorruptError(t, err, "an entry of %d bytes", size)
 
-func TestSaveThatContradictsTheLogEndsIt(t *testing.T) {
-	first := raft.Save{Term: 5, VotedFor: "node1.0", Entries: []raft.Entry{entry(1, 4, 1), entry(2, 5, 1)}}
-	with := func(e raft.Entry) raft.Save {
-		return raft.Save{Term: 5, VotedFor: "node1.0", Entries: []raft.Entry{e}}
+		intact := mustOpen(t, disk, tinySegment)
+		requireSameState(t, w.finalState(), intact.Log().Restored())
 	}
-	for name, bad := range map[string]raft.Save{
-		"term goes back":                   {Term: 4},
-		"another vote in the same term":    {Term: 5, VotedFor: "node2.0"},
-		"vote withdrawn":                   {Term: 5},
-		"hole":                             with(entry(4, 5, 1)),
-		"overlap without truncation":       with(entry(2, 5, 1)),
-		"older term than the entry before": with(entry(3, 4, 1)),
-		"entry of a later term":            with(entry(3, 6, 1)),
-		"entry of term 0":                  {Term: 5, VotedFor: "node1.0", TruncateFrom: 1, Entries: []raft.Entry{entry(1, 0, 1)}},
-		"truncation beyond the end":        {Term: 5, VotedFor: "node1.0", TruncateFrom: 3},
-		"unknown kind":                     with(raft.Entry{Index: 3, Term: 5, Kind: 9}),
-		"broken configuration":             with(raft.Entry{Index: 3, Term: 5, Kind: raft.EntryConfiguration, Data: []byte{9}}),
-		"vote of a kilobyte":               {Term: 6, VotedFor: raft.NodeID(make([]byte, 1024))},
-		"term beyond any":                  {Term: 1 << 63},
+}
+
+func TestRepeatedMarkIdleWritesOnlyOneIdleFrame(t *testing.T) {
+	disk, dir := newDir(t, largeSegment)
+	mustSave(t, dir, raft.Save{Term: 1})
+
+	opsBefore := disk.Ops()
+	require.NoError(t, dir.Log().MarkIdle())
+	require.NoError(t, dir.Log().MarkIdle())
+	require.Equal(t, opsPerFrame, disk.Ops()-opsBefore)
+
+	// Recovery notices that the WAL already ends with an idle frame.
+	dir, _ = crashAndReopen(t, disk, largeSegment)
+	opsBefore = disk.Ops()
+	require.NoError(t, dir.Log().MarkIdle())
+	require.Equal(t, opsBefore, disk.Ops())
+}
+
+// SaveRecovered begins a new cluster, in which the old cluster's term and vote mean nothing.
+func TestSaveRecoveredMayLowerTheTerm(t *testing.T) {
+	oldCluster := raft.Save{Term: 9, VotedFor: "node2.0", Entries: entries(entry{index: 1, term: 4, size: 100})}
+	newCluster := raft.Save{Term: 5, Entries: entries(entry{index: 2, term: 5, size: 10})}
+	disk, dir := newDir(t, tinySegment)
+	mustSave(t, dir, oldCluster)
+
+	err := dir.Log().SaveRecovered(newCluster)
+
+	require.NoError(t, err)
+	want := raft.Restored{}.After(oldCluster).After(newCluster)
+	dir, restored := crashAndReopen(t, disk, tinySegment)
+	requireSameState(t, want, restored)
+
+	// This large entry begins a new segment, whose header must have the lowered term too.
+	later := raft.Save{Term: 6, VotedFor: "node1.0", Entries: entries(entry{index: 3, term: 6, size: 200})}
+	mustSave(t, dir, later)
+	_, restored = crashAndReopen(t, disk, tinySegment)
+	requireSameState(t, want.After(later), restored)
+}
+
+func TestInvalidSaveFailsTheLogAndIsNotWritten(t *testing.T) {
+	const term, vote = 5, "node1.0"
+	log := entries(entry{index: 1, term: term - 1, size: 1}, entry{index: 2, term: term, size: 1})
+	const next = 3 // the index of the next entry
+	saveOf := func(e raft.Entry) raft.Save {
+		return raft.Save{Term: term, VotedFor: vote, Entries: []raft.Entry{e}}
+	}
+
+	for name, invalid := range map[string]raft.Save{
+		"term decreases":             {Term: term - 1},
+		"term out of range":          {Term: 1 << 63},
+		"vote changes within a term": {Term: term, VotedFor: "node2.0"},
+		"vote withdrawn":             {Term: term},
+		"vote too long":              {Term: term + 1, VotedFor: raft.NodeID(make([]byte, kibibyte))},
+		"truncation beyond the log":  {Term: term, VotedFor: vote, TruncateFrom: next},
+		"gap in the log":             saveOf(entry{index: next + 1, term: term, size: 1}.build()),
+		"overlap without truncation": saveOf(entry{index: next - 1, term: term, size: 1}.build()),
+		"entry's term decreases":     saveOf(entry{index: next, term: term - 1, size: 1}.build()),
+		"entry from a future term":   saveOf(entry{index: next, term: term + 1, size: 1}.build()),
+		"entry of an unknown kind":   saveOf(raft.Entry{Index: next, Term: term, Kind: 9}),
+		"entry of term 0": {
+			Term: term, VotedFor: vote, TruncateFrom: 1, Entries: entries(entry{index: 1, term: 0, size: 1}),
+		},
+		"malformed configuration": saveOf(raft.Entry{
+			Index: next, Term: term, Kind: raft.EntryConfiguration, Data: []byte{9},
+		}),
 	} {
 		t.Run(name, func(t *testing.T) {
-			disk, d := newLog(t, large)
-			save(t, d, first)
-			err := d.Log().Write(bad)
+			disk, dir := newDir(t, largeSegment)
+			mustSave(t, dir, raft.Save{Term: term, VotedFor: vote, Entries: log})
+
+			err := dir.Log().Write(invalid)
+			laterErr := dir.Log().Write(raft.Save{Term: 9})
+
 			require.Error(t, err)
-			require.Equal(t, err, d.Log().Write(raft.Save{Term: 9}))
+			require.Equal(t, err, laterErr, "a failed Log must reject even a valid Save")
 			disk.Crash(simdisk.KeepAll)
-			require.Len(t, mustOpen(t, disk, large).Log().Restored().Entries, 2)
+			reopened := mustOpen(t, disk, largeSegment)
+			require.Equal(t, log, reopened.Log().Restored().Entries)
 		})
 	}
 }
 
-func TestFailedOperationIsTheLastOne(t *testing.T) {
-	for name, fail := range map[string]func(*simdisk.Disk){
-		"write":       func(d *simdisk.Disk) { d.FailNext(simdisk.OpWrite, errBroken) },
-		"sync":        func(d *simdisk.Disk) { d.FailNext(simdisk.OpSync, errBroken) },
-		"short write": func(d *simdisk.Disk) { d.ShortWrite(9, errBroken) },
+// A Log must not retry, because a second fsync can report success for the bytes that a failed fsync lost.
+func TestLogStopsUsingTheDiskAfterAnIOError(t *testing.T) {
+	const shortWriteBytes = 9
+	for name, injectFault := range map[string]func(*simdisk.Disk){
+		"write":       func(disk *simdisk.Disk) { disk.FailNext(simdisk.OpWrite, errInjected) },
+		"sync":        func(disk *simdisk.Disk) { disk.FailNext(simdisk.OpSync, errInjected) },
+		"short write": func(disk *simdisk.Disk) { disk.ShortWrite(shortWriteBytes, errInjected) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			h := several(4)
-			disk, d := newLog(t, large)
-			save(t, d, h.saves[0])
-			fail(disk)
-			err := d.Log().Save(h.saves[1])
-			require.ErrorIs(t, err, errBroken)
-			before := disk.Ops()
-			require.Equal(t, err, d.Log().Write(h.saves[2]))
-			require.Equal(t, err, d.Log().Sync())
-			require.Equal(t, err, d.Log().MarkIdle())
-			require.NoError(t, d.Close())
-			require.Equal(t, before, disk.Ops())
-			_, r := restart(t, disk, large)
-			requireSame(t, h.states[1], r)
+			w := workloadOfLength(3)
+			disk, dir := newDir(t, largeSegment)
+			mustSave(t, dir, w.saves[0])
+			injectFault(disk)
+			firstErr := dir.Log().Save(w.saves[1])
+			require.ErrorIs(t, firstErr, errInjected)
+			opsBefore := disk.Ops()
+
+			writeErr := dir.Log().Write(w.saves[2])
+			syncErr := dir.Log().Sync()
+			idleErr := dir.Log().MarkIdle()
+			closeErr := dir.Close()
+
+			require.Equal(t, firstErr, writeErr)
+			require.Equal(t, firstErr, syncErr)
+			require.Equal(t, firstErr, idleErr)
+			require.NoError(t, closeErr)
+			require.Equal(t, opsBefore, disk.Ops())
+			_, restored := crashAndReopen(t, disk, largeSegment)
+			requireSameState(t, w.stateAfter[1], restored)
 		})
 	}
 }
 
-func TestClosedLogRefusesEverything(t *testing.T) {
-	_, d := newLog(t, large)
-	require.NoError(t, d.Close())
-	require.NoError(t, d.Close())
-	require.Error(t, d.Log().Write(raft.Save{Term: 1}))
-	require.Error(t, d.Log().Sync())
-	require.Error(t, d.Log().MarkIdle())
+func TestClosedLogRejectsEverythingButClose(t *testing.T) {
+	_, dir := newDir(t, largeSegment)
+	require.NoError(t, dir.Close())
+
+	closeErr := dir.Close()
+	writeErr := dir.Log().Write(raft.Save{Term: 1})
+	syncErr := dir.Log().Sync()
+	idleErr := dir.Log().MarkIdle()
+
+	require.NoError(t, closeErr)
+	require.Error(t, writeErr)
+	require.Error(t, syncErr)
+	require.Error(t, idleErr)
 }

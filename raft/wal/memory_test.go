@@ -8,15 +8,18 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A state machine may keep a command for ever, and a frame may have many megabytes of other commands.
+// A state machine may keep a command forever. If the command shared memory with its frame, it would keep all the
+// frame's other commands alive, and they may take many megabytes.
 func TestRestoredEntryDoesNotKeepItsFrameInMemory(t *testing.T) {
-	disk, d := newLog(t, large)
-	save(t, d, newHistory().next(1, 0, 2, 100))
-	_, r := restart(t, disk, large)
-	kept := r.Entries[0].Data
-	dropped := weak.Make(&r.Entries[1].Data[0])
-	clear(r.Entries)
+	twoEntriesInOneFrame := newWorkload(step{term: 1, entries: 2, entrySize: 100})
+	disk := diskWithWorkload(t, twoEntriesInOneFrame, largeSegment)
+	restored := mustOpen(t, disk, largeSegment).Log().Restored()
+	firstCommand := restored.Entries[0].Data
+	secondCommand := weak.Make(&restored.Entries[1].Data[0])
+
+	clear(restored.Entries)
 	runtime.GC()
-	require.Nil(t, dropped.Value())
-	runtime.KeepAlive(kept)
+
+	require.Nil(t, secondCommand.Value(), "the second command must be freed while the first is still in use")
+	runtime.KeepAlive(firstCommand)
 }

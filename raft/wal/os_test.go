@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -15,166 +14,213 @@ import (
 
 	"dbdb/raft"
 	"dbdb/raft/wal"
-	"dbdb/tests/simdisk"
 )
 
-func TestSecondProcessIsRefusedWithThePIDOfTheFirst(t *testing.T) {
-	dir := filepath.Join(t.TempDir(), "node1")
-	d, err := wal.Open(wal.OS{}, dir, options(tiny))
+// This file uses the real file system. It tests what the simulated disk cannot show, such as file locks, file modes,
+// special files and concurrent use.
+
+// newRealDir opens a new data directory on the real file system. The caller must close the directory.
+func newRealDir(t *testing.T, segmentBytes int64) (dirPath string, dir *wal.Dir) {
+	t.Helper()
+	dirPath = filepath.Join(t.TempDir(), "node1")
+	dir, err := wal.Open(wal.OS{}, dirPath, options(segmentBytes))
 	require.NoError(t, err)
-	for _, pid := range []int{os.Getpid(), 0} {
-		_, err = wal.Open(wal.OS{}, dir, options(tiny))
-		var locked *wal.LockedError
-		require.ErrorAs(t, err, &locked)
-		require.Equal(t, &wal.LockedError{Path: dir, PID: pid}, locked)
-		require.NoError(t, os.WriteFile(filepath.Join(dir, "LOCK"), []byte("no number"), 0o600))
-	}
-	require.NoError(t, d.Close())
-	d, err = wal.Open(wal.OS{}, dir, options(tiny))
-	require.NoError(t, err)
-	require.NoError(t, d.Close())
+	return dirPath, dir
 }
 
-func TestDataDirectoryThatIsAFileIsRefused(t *testing.T) {
-	for _, below := range []string{"", "node1"} {
-		file := filepath.Join(t.TempDir(), "file")
-		require.NoError(t, os.WriteFile(file, nil, 0o600))
-		_, err := wal.Open(wal.OS{}, filepath.Join(file, below), options(tiny))
-		var access *wal.AccessError
-		require.ErrorAs(t, err, &access)
+func TestDirectoryIsLockedUntilItIsClosed(t *testing.T) {
+	dirPath, first := newRealDir(t, tinySegment)
+
+	// A second Open fails, and names the process that holds the lock.
+	_, err := wal.Open(wal.OS{}, dirPath, options(tinySegment))
+	var locked *wal.LockedError
+	require.ErrorAs(t, err, &locked)
+	require.Equal(t, &wal.LockedError{Path: dirPath, PID: os.Getpid()}, locked)
+
+	// The lock holds even if the lock file has no valid PID.
+	require.NoError(t, os.WriteFile(filepath.Join(dirPath, "LOCK"), []byte("no number"), 0o600))
+	_, err = wal.Open(wal.OS{}, dirPath, options(tinySegment))
+	require.ErrorAs(t, err, &locked)
+	require.Equal(t, &wal.LockedError{Path: dirPath, PID: 0}, locked)
+
+	// Close releases the lock.
+	require.NoError(t, first.Close())
+	second, err := wal.Open(wal.OS{}, dirPath, options(tinySegment))
+	require.NoError(t, err)
+	require.NoError(t, second.Close())
+}
+
+func TestOpenRejectsAPathAtOrBelowARegularFile(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "file")
+	require.NoError(t, os.WriteFile(file, nil, 0o600))
+
+	for _, dirPath := range []string{file, filepath.Join(file, "node1")} {
+		_, err := wal.Open(wal.OS{}, dirPath, options(tinySegment))
+
+		require.ErrorAs(t, err, new(*wal.AccessError))
 		require.ErrorContains(t, err, file)
 	}
 }
 
-func TestDataDirectoryWithoutPermissionIsRefused(t *testing.T) {
-	disk := simdisk.New(scripted())
-	disk.FailNext(simdisk.OpLock, fs.ErrPermission)
-	_, err := wal.Open(disk, dataDir, options(tiny))
-	var access *wal.AccessError
-	require.ErrorAs(t, err, &access)
-	require.ErrorIs(t, err, fs.ErrPermission)
-}
+func TestNewSegmentHasItsFullSizeAndIsPrivate(t *testing.T) {
+	const unalignedSize int64 = 3*mebibyte + 5
 
-func TestRealSegmentHasItsSizeFromTheStart(t *testing.T) {
-	dir := t.TempDir()
-	d, err := wal.Open(wal.OS{}, dir, options(3<<20+5))
+	dirPath, dir := newRealDir(t, unalignedSize)
+
+	info, err := os.Stat(wal.SegmentPath(dirPath, 1))
 	require.NoError(t, err)
-	info, err := os.Stat(wal.SegmentName(dir, 1))
-	require.NoError(t, err)
-	require.Equal(t, int64(3<<20+5), info.Size())
+	require.Equal(t, unalignedSize, info.Size())
 	require.Equal(t, fs.FileMode(0o600), info.Mode())
-	require.NoError(t, d.Close())
+	require.NoError(t, dir.Close())
 }
 
-// That is no failing disk.
-func TestSomethingElseUnderTheNameOfAFileIsRefused(t *testing.T) {
-	for name, put := range map[string]func(at string) error{
-		"LOCK as a FIFO":                 func(at string) error { return unix.Mkfifo(at, 0o600) },
-		"LOCK as a directory":            func(at string) error { return os.Mkdir(at, 0o700) },
-		"wal/next.tmp as a directory":    directoryWithAFile,
-		"snapshots/own.tmp as directory": directoryWithAFile,
+// An AccessError tells the operator to fix the directory. A plain I/O error would suggest a failing disk.
+func TestWrongTypeOfFileIsAnAccessError(t *testing.T) {
+	namedPipe := func(name string) error { return unix.Mkfifo(name, 0o600) }
+	emptyDirectory := func(name string) error { return os.Mkdir(name, 0o700) }
+	nonEmptyDirectory := func(name string) error {
+		if err := os.Mkdir(name, 0o700); err != nil {
+			return err
+		}
+		return os.WriteFile(filepath.Join(name, "file"), nil, 0o600)
+	}
+
+	for name, tc := range map[string]struct {
+		file   string
+		create func(name string) error
+	}{
+		"lock is a named pipe":              {file: "LOCK", create: namedPipe},
+		"lock is a directory":               {file: "LOCK", create: emptyDirectory},
+		"temporary segment is a directory":  {file: "wal/next.tmp", create: nonEmptyDirectory},
+		"temporary snapshot is a directory": {file: "snapshots/own.tmp", create: nonEmptyDirectory},
 	} {
 		t.Run(name, func(t *testing.T) {
-			dir := t.TempDir()
-			d, err := wal.Open(wal.OS{}, dir, options(tiny))
-			require.NoError(t, err)
-			require.NoError(t, d.Close())
-			file, _, _ := strings.Cut(name, " ")
-			at := filepath.Join(dir, file)
-			require.NoError(t, os.RemoveAll(at))
-			require.NoError(t, put(at))
-			_, err = wal.Open(wal.OS{}, dir, options(tiny))
-			var access *wal.AccessError
-			require.ErrorAs(t, err, &access)
-			require.ErrorContains(t, err, at)
+			dirPath, dir := newRealDir(t, tinySegment)
+			require.NoError(t, dir.Close())
+			filePath := filepath.Join(dirPath, tc.file)
+			require.NoError(t, os.RemoveAll(filePath))
+			require.NoError(t, tc.create(filePath))
+
+			_, err := wal.Open(wal.OS{}, dirPath, options(tinySegment))
+
+			require.ErrorAs(t, err, new(*wal.AccessError))
+			require.ErrorContains(t, err, filePath)
 		})
 	}
 }
 
-func directoryWithAFile(at string) error {
-	return errors.Join(os.Mkdir(at, 0o700), os.WriteFile(filepath.Join(at, "file"), nil, 0o600))
-}
-
-func TestRealFileSystemReportsWhatItCannotDo(t *testing.T) {
-	dir := t.TempDir()
-	missing := filepath.Join(dir, "missing", "file")
+func TestOSReportsAMissingDirectory(t *testing.T) {
+	missing := filepath.Join(t.TempDir(), "missing", "file")
 	fsys := wal.OS{}
-	_, err := fsys.Open(missing)
-	require.ErrorIs(t, err, fs.ErrNotExist)
-	_, err = fsys.Create(missing)
-	require.ErrorIs(t, err, fs.ErrNotExist)
-	_, err = fsys.ReadDir(missing)
-	require.ErrorIs(t, err, fs.ErrNotExist)
-	_, err = fsys.Lock(missing)
-	require.ErrorIs(t, err, fs.ErrNotExist)
-	require.ErrorIs(t, fsys.SyncDir(missing), fs.ErrNotExist)
-	require.ErrorIs(t, fsys.Rename(missing, missing+"2"), fs.ErrNotExist)
-	require.ErrorIs(t, fsys.Remove(missing), fs.ErrNotExist)
 
-	f, err := fsys.Create(filepath.Join(dir, "file"))
-	require.NoError(t, err)
-	_, err = fsys.Create(filepath.Join(dir, "file"))
-	require.ErrorIs(t, err, fs.ErrExist)
-	require.NoError(t, f.Close())
-	_, err = f.Size()
-	require.ErrorIs(t, err, fs.ErrClosed)
-	require.Error(t, f.Allocate(200))
-	require.Error(t, f.Sync())
+	errs := map[string]error{}
+	_, errs["Open"] = fsys.Open(missing)
+	_, errs["Create"] = fsys.Create(missing)
+	_, errs["ReadDir"] = fsys.ReadDir(missing)
+	_, errs["Lock"] = fsys.Lock(missing)
+	errs["SyncDir"] = fsys.SyncDir(missing)
+	errs["Rename"] = fsys.Rename(missing, missing+"2")
+	errs["Remove"] = fsys.Remove(missing)
+
+	for method, err := range errs {
+		require.ErrorIs(t, err, fs.ErrNotExist, method)
+	}
 }
 
-// openFiles counts the open files of this process, where the system lists them.
-func openFiles() int {
+func TestOSCreateRejectsAnExistingFile(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "file")
+	file, err := wal.OS{}.Create(name)
+	require.NoError(t, err)
+
+	_, err = wal.OS{}.Create(name)
+
+	require.ErrorIs(t, err, fs.ErrExist)
+	require.NoError(t, file.Close())
+}
+
+func TestOSFileFailsAfterClose(t *testing.T) {
+	file, err := wal.OS{}.Create(filepath.Join(t.TempDir(), "file"))
+	require.NoError(t, err)
+	require.NoError(t, file.Close())
+
+	_, sizeErr := file.Size()
+	allocateErr := file.Allocate(200)
+	syncErr := file.Sync()
+
+	require.ErrorIs(t, sizeErr, fs.ErrClosed)
+	require.Error(t, allocateErr)
+	require.Error(t, syncErr)
+}
+
+// Nodes that start at the same time race to create the common parent of their directories.
+func TestOSMkdirAllToleratesConcurrentCalls(t *testing.T) {
+	const attempts, nodes = 100, 4
+	for range attempts {
+		parent := filepath.Join(t.TempDir(), "data")
+
+		var group errgroup.Group
+		for node := range nodes {
+			dirPath := filepath.Join(parent, fmt.Sprint("node", node))
+			group.Go(func() error { return wal.OS{}.MkdirAll(dirPath) })
+		}
+
+		require.NoError(t, group.Wait())
+	}
+}
+
+func TestConcurrentSnapshotsAndSavesSucceedAndLeakNoFiles(t *testing.T) {
+	const snapshots, entriesAfterSnapshot = 20, 2
+	t.Chdir(t.TempDir())
+	openBefore := countOpenFiles()
+	dir := mustOpen(t, wal.OS{}, tinySegment)
+
+	// Another goroutine writes snapshots, while this goroutine appends entries and installs the snapshots.
+	written := make(chan raft.Snapshot, snapshots)
+	var group errgroup.Group
+	group.Go(func() error { return writeAndReadSnapshots(dir, snapshots, written) })
+	var last raft.Index
+	for snapshot := range written {
+		for last < snapshot.Index+entriesAfterSnapshot {
+			last++
+			mustAppend(t, dir, entry{index: last, term: 1, size: 50})
+		}
+		mustSave(t, dir, raft.Save{Term: 1, Snapshot: snapshot})
+	}
+	require.NoError(t, group.Wait())
+	require.NoError(t, dir.Close())
+
+	dir = mustOpen(t, wal.OS{}, tinySegment)
+	newest := snapshotAt(entry{index: snapshots, term: 1})
+	require.Equal(t, dataFor(newest), mustLoad(t, dir, newest))
+
+	// Close must also close the file of an unfinished transfer.
+	require.NoError(t, dir.Snapshots().Receive(0, []byte("the first chunk")))
+	require.NoError(t, dir.Close())
+	require.Equal(t, openBefore, countOpenFiles())
+}
+
+// writeAndReadSnapshots writes a snapshot at each index up to last. It sends each snapshot on the channel, and then
+// tries to read the snapshot as a leader would. It closes the channel when it returns.
+func writeAndReadSnapshots(dir *wal.Dir, last raft.Index, written chan<- raft.Snapshot) error {
+	defer close(written)
+	for index := raft.Index(1); index <= last; index++ {
+		snapshot := snapshotAt(entry{index: index, term: 1})
+		if err := writeSnapshot(dir, snapshot); err != nil {
+			return err
+		}
+		written <- snapshot
+
+		// The read races with the installation, so the snapshot may not be published yet.
+		_, _, err := dir.Snapshots().ReadAt(snapshot.Index, snapshot.Term, 0)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
+
+// countOpenFiles returns the number of files that this process has open, or 0 on a system without /proc.
+func countOpenFiles() int {
 	files, _ := os.ReadDir("/proc/self/fd")
 	return len(files)
-}
-
-// One goroutine writes the log, another one the next snapshot. In the end every file is closed.
-func TestSnapshotsAreMadeWhileTheLogIsWritten(t *testing.T) {
-	t.Chdir(t.TempDir())
-	before := openFiles()
-	d := mustOpen(t, wal.OS{}, tiny)
-	const rounds = 20
-	ready := make(chan raft.Snapshot, rounds)
-	var work errgroup.Group
-	work.Go(func() error {
-		defer close(ready)
-		for index := raft.Index(1); index <= rounds; index++ {
-			if err := makeOwn(d, snapshotOf(index, 1)); err != nil {
-				return err
-			}
-			ready <- snapshotOf(index, 1)
-			// It comes into force at any time, or has been replaced again.
-			if _, _, err := d.Snapshots().ReadAt(index, 1, 0); err != nil && !errors.Is(err, fs.ErrNotExist) {
-				return err
-			}
-		}
-		return nil
-	})
-	last := raft.Index(0)
-	for m := range ready {
-		for last < m.Index+2 {
-			last++
-			save(t, d, raft.Save{Term: 1, Entries: []raft.Entry{entry(last, 1, 50)}})
-		}
-		save(t, d, raft.Save{Term: 1, Snapshot: m})
-	}
-	require.NoError(t, work.Wait())
-	require.NoError(t, d.Close())
-	d = mustOpen(t, wal.OS{}, tiny)
-	requireLoads(t, d, snapshotOf(rounds, 1))
-	require.NoError(t, d.Snapshots().Receive(0, []byte("the first chunk")))
-	require.NoError(t, d.Close())
-	require.Equal(t, before, openFiles())
-}
-
-// Nodes that start together share the parent of their directories.
-func TestDirectoriesCanBeMadeTogether(t *testing.T) {
-	for range 100 {
-		parent := filepath.Join(t.TempDir(), "data")
-		var g errgroup.Group
-		for k := range 4 {
-			g.Go(func() error { return wal.OS{}.MkdirAll(filepath.Join(parent, fmt.Sprint("node", k))) })
-		}
-		require.NoError(t, g.Wait())
-	}
 }

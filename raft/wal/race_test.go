@@ -2,4 +2,4 @@
 
 package wal_test
 
-const race = true
+const raceDetectorEnabled = true

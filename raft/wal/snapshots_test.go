@@ -1,12 +1,10 @@
 package wal_test
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
 	"io"
-	"path"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -16,283 +14,245 @@ import (
 	"dbdb/tests/simdisk"
 )
 
-const mebibyte = 1 << 20
+// This file tests how snapshot files are stored and loaded. transfer_test.go tests how they get to a follower.
 
-// pieces is a state that is written in pieces of a size, and perhaps ignores errors or fails at
-// the end.
-type pieces struct {
-	data          contents
-	size          int
-	ignoresErrors bool
-	err           error
+// multiBlockSize is a size of data that takes several blocks of a snapshot file.
+const multiBlockSize = 200_000
+
+// fakeStateMachine writes its data in pieces, and can be told to misbehave.
+type fakeStateMachine struct {
+	data              snapshotData
+	pieceSize         int
+	ignoreWriteErrors bool
+	finalErr          error // WriteTo returns finalErr after it has written all pieces.
 }
 
-func (s pieces) WriteTo(w io.Writer) (n int64, err error) {
-	for piece := range slices.Chunk(s.data, s.size) {
-		if _, err := w.Write(piece); err != nil && !s.ignoresErrors {
-			return n, err
+func (m fakeStateMachine) WriteTo(w io.Writer) (int64, error) {
+	var written int64
+	for piece := range slices.Chunk(m.data, m.pieceSize) {
+		if _, err := w.Write(piece); err != nil && !m.ignoreWriteErrors {
+			return written, err
 		}
-		n += int64(len(piece))
+		written += int64(len(piece))
 	}
-	return n, s.err
+	return written, m.finalErr
 }
 
-func TestSnapshotOfAnySizeComesBack(t *testing.T) {
-	m := snapshotOf(7, 3)
-	for _, size := range []int{0, 1, 64<<10 - 1, 64 << 10, 64<<10 + 1, 128 << 10, 300_000} {
-		disk := putInForce(t, m, pieces{data: varied(size), size: 999})
-		require.True(t, bytes.Equal(fileOf(t, m, varied(size)), read(t, disk, snapshotPath(m))), "the same state gives the same file")
-		d := mustOpen(t, disk, large)
-		require.Equal(t, m, d.Log().Restored().Snapshot)
-		var state []byte
-		require.NoError(t, d.Snapshots().Load(m, into(&state)))
-		require.True(t, bytes.Equal(varied(size), state), "%d bytes", size)
+func TestSnapshotOfAnySizeIsRestored(t *testing.T) {
+	const block = wal.MaxBlockBytes
+	for _, size := range []int{0, 1, block - 1, block, block + 1, 2 * block, 300_000} {
+		t.Run(fmt.Sprintf("%d bytes", size), func(t *testing.T) {
+			data := dataOfSize(size)
+			disk := diskWithSnapshot(t, sampleSnapshot, fakeStateMachine{data: data, pieceSize: 999})
+
+			dir := mustOpen(t, disk, largeSegment)
+			loaded := mustLoad(t, dir, sampleSnapshot)
+
+			require.Equal(t, sampleSnapshot, dir.Log().Restored().Snapshot)
+			requireSameBytes(t, data, loaded)
+			// The file does not depend on how the state machine divides its writes.
+			writtenInOnePiece := encodeSnapshot(t, sampleSnapshot, data)
+			requireSameBytes(t, writtenInOnePiece, readFile(t, disk, snapshotPath(sampleSnapshot)))
+		})
 	}
 }
 
-func TestLargestConfigurationFits(t *testing.T) {
-	m := snapshotOf(7, 3)
-	m.Configuration.Members = nil
+func TestSnapshotWithTheLargestConfigurationIsRestored(t *testing.T) {
+	var members []raft.Member
 	for k := range raft.MaxMembers {
-		id := fmt.Sprintf("%03d%0*d", k, raft.MaxNodeIDBytes-3, 0)
+		prefix := fmt.Sprintf("%03d", k)
+		id := raft.NodeID(prefix + strings.Repeat("0", raft.MaxNodeIDBytes-len(prefix)))
 		addr := fmt.Sprintf("%0*d", raft.MaxAddrBytes, k)
-		m.Configuration.Members = append(m.Configuration.Members, raft.Member{ID: raft.NodeID(id), Role: raft.Voter, RaftAddr: addr, HTTPAddr: addr})
+		members = append(members, raft.Member{ID: id, Role: raft.Voter, RaftAddr: addr, HTTPAddr: addr})
 	}
-	require.Equal(t, m, mustOpen(t, putInForce(t, m, stateOf(m)), large).Log().Restored().Snapshot)
+	snapshot := sampleSnapshot
+	snapshot.Configuration.Members = members
+	disk := diskWithSnapshot(t, snapshot, dataFor(snapshot))
+
+	dir := mustOpen(t, disk, largeSegment)
+
+	require.Equal(t, snapshot, dir.Log().Restored().Snapshot)
 }
 
-func TestSnapshotThatCouldNotBeReadIsNotWritten(t *testing.T) {
-	for name, change := range map[string]func(*raft.Snapshot){
-		"no index":                          func(m *raft.Snapshot) { m.Index = 0 },
-		"no term":                           func(m *raft.Snapshot) { m.Term = 0 },
-		"index beyond any":                  func(m *raft.Snapshot) { m.Index = 1 << 63 },
-		"term beyond any":                   func(m *raft.Snapshot) { m.Term = 1 << 63 },
-		"configuration from after its time": func(m *raft.Snapshot) { m.ConfigurationIndex = 8 },
-		"no members":                        func(m *raft.Snapshot) { m.Configuration = raft.Configuration{} },
+// A server that installed such a snapshot could not read it at the next start.
+func TestSnapshotWithInvalidMetadataIsNotWritten(t *testing.T) {
+	for name, invalidate := range map[string]func(*raft.Snapshot){
+		"index 0":                          func(s *raft.Snapshot) { s.Index = 0 },
+		"term 0":                           func(s *raft.Snapshot) { s.Term = 0 },
+		"index out of range":               func(s *raft.Snapshot) { s.Index = 1 << 63 },
+		"term out of range":                func(s *raft.Snapshot) { s.Term = 1 << 63 },
+		"configuration from a later entry": func(s *raft.Snapshot) { s.ConfigurationIndex = s.Index + 1 },
+		"no members":                       func(s *raft.Snapshot) { s.Configuration = raft.Configuration{} },
 	} {
-		disk, d := newLog(t, large)
-		m := snapshotOf(7, 3)
-		change(&m)
-		require.Error(t, makeOwn(d, m), name)
-		require.Empty(t, filesIn(disk, "snapshots", ""), name)
+		t.Run(name, func(t *testing.T) {
+			disk, dir := newDir(t, largeSegment)
+			snapshot := sampleSnapshot
+			invalidate(&snapshot)
+
+			err := writeSnapshot(dir, snapshot)
+
+			require.Error(t, err)
+			require.Empty(t, snapshotFiles(disk))
+		})
 	}
 }
 
-func TestLargeSnapshotIsSyncedAsItIsWritten(t *testing.T) {
-	disk, d := newLog(t, large)
-	m := snapshotOf(7, 3)
-	disk.FailLater(simdisk.OpSync, 2, errBroken)
-	require.ErrorIs(t, d.Snapshots().Write(m, varied(9*mebibyte)), errBroken)
-	disk.FailLater(simdisk.OpSync, 3, errBroken)
-	require.NoError(t, d.Snapshots().Write(m, varied(9*mebibyte)))
+// One sync of a large file would delay the WAL's next frame, so a snapshot is synced every 4 MiB. The test counts
+// the syncs: it lets a number of them succeed, and observes whether a further sync fails.
+func TestLargeSnapshotIsSyncedAsItGrows(t *testing.T) {
+	const size = 9 * mebibyte
+	const periodicSyncs = size / (4 * mebibyte)
 
-	disk.FailLater(simdisk.OpSync, 1, errBroken)
-	var failed error
-	for off := 0; failed == nil; off += mebibyte {
-		require.Less(t, off, 9*mebibyte)
-		failed = d.Snapshots().Receive(uint64(off), make([]byte, mebibyte))
-	}
-	require.ErrorIs(t, failed, errBroken)
+	t.Run("written", func(t *testing.T) {
+		const wantSyncs = periodicSyncs + 1 // The complete file is synced once more.
+		disk, dir := newDir(t, largeSegment)
+		data := dataOfSize(size)
+
+		disk.FailLater(simdisk.OpSync, wantSyncs-1, errInjected)
+		err := dir.Snapshots().Write(sampleSnapshot, data)
+		require.ErrorIs(t, err, errInjected, "Write synced fewer than %d times", wantSyncs)
+
+		disk.FailLater(simdisk.OpSync, wantSyncs, errInjected)
+		err = dir.Snapshots().Write(sampleSnapshot, data)
+		require.NoError(t, err, "Write synced more than %d times", wantSyncs)
+	})
+	t.Run("received", func(t *testing.T) {
+		disk, dir := newDir(t, largeSegment)
+		disk.FailLater(simdisk.OpSync, periodicSyncs-1, errInjected)
+
+		var err error
+		for offset := uint64(0); offset < size && err == nil; offset += mebibyte {
+			err = dir.Snapshots().Receive(offset, make([]byte, mebibyte))
+		}
+
+		require.ErrorIs(t, err, errInjected, "Receive synced fewer than %d times", periodicSyncs)
+	})
 }
 
-func TestSnapshotThatCannotBeWrittenCostsNothingElse(t *testing.T) {
-	m := snapshotOf(4, 1)
-	for name, fail := range map[string]func(*simdisk.Disk){
-		"create":  func(d *simdisk.Disk) { d.FailNext(simdisk.OpCreate, errBroken) },
-		"write":   func(d *simdisk.Disk) { d.FailLater(simdisk.OpWrite, 2, errBroken) },
-		"header":  func(d *simdisk.Disk) { d.FailNext(simdisk.OpWrite, errBroken) },
-		"sync":    func(d *simdisk.Disk) { d.FailNext(simdisk.OpSync, errBroken) },
-		"rename":  func(d *simdisk.Disk) { d.FailNext(simdisk.OpRename, errBroken) },
-		"syncdir": func(d *simdisk.Disk) { d.FailNext(simdisk.OpSyncDir, errBroken) },
-		"short":   func(d *simdisk.Disk) { d.ShortWrite(9, errBroken) },
-		"remove":  func(d *simdisk.Disk) { d.FailNext(simdisk.OpRemove, errBroken) },
-	} {
-		for from, try := range map[string]func(d *wal.Dir) error{
-			"own": func(d *wal.Dir) error { return makeOwn(d, m) },
-			"received": func(d *wal.Dir) error {
-				_, _, err := receive(d, fileOf(t, m, stateOf(m)), 300)
-				return err
-			},
-		} {
-			t.Run(name+", "+from, func(t *testing.T) {
-				disk, d := grown(t, 5)
-				fail(disk)
-				require.ErrorIs(t, try(d), errBroken)
-				save(t, d, raft.Save{Term: 1, Entries: []raft.Entry{entry(6, 1, 5)}})
-				require.NoError(t, try(d))
-				save(t, d, raft.Save{Term: 1, Snapshot: m})
-				d, r := restart(t, disk, tiny)
-				require.Equal(t, m, r.Snapshot)
-				require.Equal(t, raft.Index(6), lastIndex(r))
-				requireLoads(t, d, m)
+// A Save may name a snapshot as soon as Write or Received has returned.
+func TestCompleteSnapshotIsDurableBeforeItsSave(t *testing.T) {
+	data := dataOfSize(multiBlockSize)
+	own := snapshotAt(entry{index: 4, term: 1})
+	leadersFile := encodeSnapshot(t, snapshotAt(entry{index: 9, term: 2}), data)
+	disk, dir := newDir(t, largeSegment)
+	require.NoError(t, dir.Snapshots().Write(own, data))
+	_, _, err := receiveSnapshot(dir, transfer{file: leadersFile, chunkSize: 1000})
+	require.NoError(t, err)
+
+	disk.Crash(simdisk.LoseUnsynced)
+
+	complete := filesWithSuffix(disk, "snapshots", ".complete")
+	require.Len(t, complete, 2)
+	requireSameBytes(t, encodeSnapshot(t, own, data), readFile(t, disk, complete[0]))
+	requireSameBytes(t, leadersFile, readFile(t, disk, complete[1]))
+}
+
+func TestIOErrorInASnapshotLeavesTheDirectoryUsable(t *testing.T) {
+	const shortWriteBytes = 9
+	faults := map[string]func(*simdisk.Disk){
+		"remove":         func(disk *simdisk.Disk) { disk.FailNext(simdisk.OpRemove, errInjected) },
+		"create":         func(disk *simdisk.Disk) { disk.FailNext(simdisk.OpCreate, errInjected) },
+		"first write":    func(disk *simdisk.Disk) { disk.FailNext(simdisk.OpWrite, errInjected) },
+		"third write":    func(disk *simdisk.Disk) { disk.FailLater(simdisk.OpWrite, 2, errInjected) },
+		"short write":    func(disk *simdisk.Disk) { disk.ShortWrite(shortWriteBytes, errInjected) },
+		"sync":           func(disk *simdisk.Disk) { disk.FailNext(simdisk.OpSync, errInjected) },
+		"rename":         func(disk *simdisk.Disk) { disk.FailNext(simdisk.OpRename, errInjected) },
+		"directory sync": func(disk *simdisk.Disk) { disk.FailNext(simdisk.OpSyncDir, errInjected) },
+	}
+	const last raft.Index = 5
+	snapshot := snapshotAt(entry{index: last - 1, term: 1})
+	file := encodeSnapshot(t, snapshot, dataFor(snapshot))
+	sources := map[string]func(*wal.Dir) error{
+		"written": func(dir *wal.Dir) error { return writeSnapshot(dir, snapshot) },
+		"received": func(dir *wal.Dir) error {
+			_, _, err := receiveSnapshot(dir, transfer{file: file, chunkSize: 300})
+			return err
+		},
+	}
+
+	for source, storeSnapshot := range sources {
+		for fault, injectFault := range faults {
+			t.Run(source+", "+fault, func(t *testing.T) {
+				disk, dir := newDirWithEntries(t, last)
+				injectFault(disk)
+
+				err := storeSnapshot(dir)
+
+				require.ErrorIs(t, err, errInjected)
+
+				// The Log still works, and a second attempt at the snapshot succeeds.
+				mustAppend(t, dir, entry{index: last + 1, term: 1, size: 5})
+				require.NoError(t, storeSnapshot(dir))
+				mustSave(t, dir, raft.Save{Term: 1, Snapshot: snapshot})
+
+				dir, restored := crashAndReopen(t, disk, tinySegment)
+				require.Equal(t, snapshot, restored.Snapshot)
+				require.Equal(t, last+1, lastIndex(restored))
+				require.Equal(t, dataFor(snapshot), mustLoad(t, dir, snapshot))
 			})
 		}
 	}
 }
 
-// A file that failed may be what fills the disk.
+// The snapshot may have failed because it filled the disk, so its partial file must not keep the space.
 func TestFailedSnapshotLeavesNoFile(t *testing.T) {
-	disk, d := newLog(t, large)
-	m := snapshotOf(4, 1)
-	require.ErrorIs(t, d.Snapshots().Write(m, pieces{varied(10), 5, false, errBroken}), errBroken)
-	require.Empty(t, filesIn(disk, "snapshots", ""))
-	disk.FailLater(simdisk.OpWrite, 2, errBroken)
-	require.ErrorIs(t, d.Snapshots().Write(m, pieces{varied(200_000), 1000, true, nil}), errBroken, "although the state ignores it")
-	require.Empty(t, filesIn(disk, "snapshots", ""))
+	t.Run("the state machine fails", func(t *testing.T) {
+		disk, dir := newDir(t, largeSegment)
+		machine := fakeStateMachine{data: dataOfSize(10), pieceSize: 5, finalErr: errInjected}
+
+		err := dir.Snapshots().Write(sampleSnapshot, machine)
+
+		require.ErrorIs(t, err, errInjected)
+		require.Empty(t, snapshotFiles(disk))
+	})
+	t.Run("the state machine ignores a write error", func(t *testing.T) {
+		const writesBeforeData = 2 // The header and the configuration come first.
+		disk, dir := newDir(t, largeSegment)
+		disk.FailLater(simdisk.OpWrite, writesBeforeData, errInjected)
+		machine := fakeStateMachine{data: dataOfSize(multiBlockSize), pieceSize: 1000, ignoreWriteErrors: true}
+
+		err := dir.Snapshots().Write(sampleSnapshot, machine)
+
+		require.ErrorIs(t, err, errInjected)
+		require.Empty(t, snapshotFiles(disk))
+	})
 }
 
-func TestSnapshotTravelsInChunks(t *testing.T) {
-	m, state := snapshotOf(7, 3), varied(2*mebibyte+500)
-	from := mustOpen(t, putInForce(t, m, state), large)
-	_, to := newLog(t, large)
-	for offset, chunks := uint64(0), 1; ; chunks++ {
-		chunk, size, err := from.Snapshots().ReadAt(m.Index, m.Term, offset)
-		require.NoError(t, err)
-		require.LessOrEqual(t, len(chunk), raft.MaxChunkBytes)
-		require.NoError(t, to.Snapshots().Receive(offset, chunk))
-		offset += uint64(len(chunk))
-		if offset == size {
-			require.Equal(t, 3, chunks)
-			break
-		}
-	}
-	var got []byte
-	received, err := to.Snapshots().Received(into(&got))
-	require.NoError(t, err)
-	require.Equal(t, m, received)
-	require.True(t, bytes.Equal(state, got))
-	_, _, err = from.Snapshots().ReadAt(m.Index, m.Term, 99*mebibyte)
-	require.ErrorContains(t, err, "offset")
-}
-
-func TestChunksArriveInOrderOrBeginAgainAtZero(t *testing.T) {
-	m := snapshotOf(7, 3)
-	file := fileOf(t, m, stateOf(m))
-	disk, d := newLog(t, large)
-	require.Error(t, d.Snapshots().Receive(5, file[5:9]), "nothing was begun")
-	require.NoError(t, d.Snapshots().Receive(0, []byte("another snapshot")))
-	require.NoError(t, d.Snapshots().Receive(0, file[:100]))
-	require.Error(t, d.Snapshots().Receive(99, file[99:200]), "again")
-	require.Error(t, d.Snapshots().Receive(101, file[101:200]), "a hole")
-	require.NoError(t, d.Snapshots().Receive(100, file[100:]))
-	var state []byte
-	got, err := d.Snapshots().Received(into(&state))
-	require.NoError(t, err)
-	require.Equal(t, m, got)
-	require.Equal(t, stateOf(m), contents(state))
-	_, err = d.Snapshots().Received(into(&state))
-	require.ErrorContains(t, err, "no snapshot was being received")
-
-	require.NoError(t, d.Snapshots().Receive(0, file[:100]))
-	require.NoError(t, d.Close())
-	d = mustOpen(t, disk, large)
-	require.Empty(t, filesIn(disk, "snapshots", ""))
-	require.Error(t, d.Snapshots().Receive(100, file[100:]), "after a restart")
-}
-
-// What a leader sends must not look like damage to what is stored here.
-func TestDamagedFileFromALeaderCostsOnlyItself(t *testing.T) {
-	m := snapshotOf(7, 3)
-	good, configuration := fileOf(t, m, stateOf(m)), m.Configuration.Encode()
-	changed := func(change func(b []byte)) []byte {
-		b := bytes.Clone(good)
-		change(b)
-		return b
-	}
-	for name, bad := range map[string][]byte{
-		"flipped bit":       changed(func(b []byte) { b[len(b)-20] ^= 1 }),
-		"cut":               good[:len(good)-1],
-		"longer":            append(bytes.Clone(good), 0),
-		"unknown format":    changed(func(b []byte) { wal.SetHeader(b, wal.AtFormat, 7) }),
-		"nothing":           {},
-		"no snapshot":       []byte("no snapshot at all"),
-		"no configuration":  wal.SnapshotOf(0, m),
-		"wrong total":       wal.SnapshotOf(4, m, configuration, []byte("state")),
-		"block too large":   wal.SnapshotOf(64<<10+1, m, configuration, make([]byte, 64<<10+1)),
-		"bad configuration": wal.SnapshotOf(0, m, []byte{1, 2}),
-		"no index":          wal.SnapshotOf(0, raft.Snapshot{Term: 1}, configuration),
-	} {
+func TestLoadVerifiesTheDataThatTheCallbackDoesNotRead(t *testing.T) {
+	for name, callbackErr := range map[string]error{"callback succeeds": nil, "callback fails": errInjected} {
 		t.Run(name, func(t *testing.T) {
-			disk, d := newLog(t, large)
-			require.NoError(t, d.Snapshots().Receive(0, bad))
-			_, err := d.Snapshots().Received(into(new([]byte)))
-			require.ErrorContains(t, err, "cannot be used")
-			var corrupt *wal.CorruptError
-			require.False(t, errors.As(err, &corrupt))
-			require.Empty(t, filesIn(disk, "snapshots", ""))
-			_, _, err = receive(d, good, 100)
-			require.NoError(t, err)
+			disk := diskWithSnapshot(t, sampleSnapshot, dataOfSize(multiBlockSize))
+			dir := mustOpen(t, disk, largeSegment)
+			readNothing := func(io.Reader) error { return callbackErr }
+
+			// If the file is intact, Load returns the callback's result.
+			err := dir.Snapshots().Load(sampleSnapshot, readNothing)
+			require.ErrorIs(t, err, callbackErr)
+
+			// Corruption takes precedence over the callback's error, because it may have caused that error.
+			const insideLastBlock = multiBlockSize
+			corruptByte(disk, snapshotPath(sampleSnapshot), insideLastBlock)
+			err = dir.Snapshots().Load(sampleSnapshot, readNothing)
+			requireCorruptError(t, err)
 		})
 	}
 }
 
-func TestLoadThatFailsOrStopsEarly(t *testing.T) {
-	m, state := snapshotOf(7, 3), varied(200_000)
-	disk := putInForce(t, m, state)
-	d := mustOpen(t, disk, large)
-	refuse := func(io.Reader) error { return errBroken }
-	nothing := func(io.Reader) error { return nil }
-	require.ErrorIs(t, d.Snapshots().Load(m, refuse), errBroken)
-	require.NoError(t, d.Snapshots().Load(m, nothing))
+func TestLoadDoesNotReportAReadErrorAsCorruption(t *testing.T) {
+	disk := diskWithSnapshot(t, sampleSnapshot, dataFor(sampleSnapshot))
+	dir := mustOpen(t, disk, largeSegment)
 
-	var corrupt *wal.CorruptError
-	disk.Corrupt(snapshotPath(m), int64(len(state)), 1)
-	require.ErrorAs(t, d.Snapshots().Load(m, nothing), &corrupt, "what load did not read is verified, too")
-	require.ErrorAs(t, d.Snapshots().Load(m, refuse), &corrupt, "the damage may be why load failed")
-}
+	// Each read fails in turn, until Load finishes before the fault.
+	for goodReads := 0; ; goodReads++ {
+		disk.FailLater(simdisk.OpRead, goodReads, errInjected)
 
-func TestReadErrorIsNotTakenForADamagedSnapshot(t *testing.T) {
-	m := snapshotOf(7, 3)
-	disk := putInForce(t, m, stateOf(m))
-	d := mustOpen(t, disk, large)
-	for n := 0; ; n++ {
-		disk.FailLater(simdisk.OpRead, n, errBroken)
-		err := d.Snapshots().Load(m, into(new([]byte)))
+		err := dir.Snapshots().Load(sampleSnapshot, readAndDiscard)
+
 		if err == nil {
-			require.Greater(t, n, 5)
+			require.Greater(t, goodReads, 5, "Load needs more reads, so it must have ignored the error")
 			break
 		}
-		require.ErrorIs(t, err, errBroken)
-		var corrupt *wal.CorruptError
-		require.False(t, errors.As(err, &corrupt))
+		require.ErrorIs(t, err, errInjected)
+		require.NotErrorAs(t, err, new(*wal.CorruptError))
 	}
-}
-
-func TestOtherFilesAreLeftAlone(t *testing.T) {
-	m := snapshotOf(7, 3)
-	disk := putInForce(t, m, stateOf(m))
-	others := []string{
-		"snapshots/notes", "snapshots/7-3.snapshot", "snapshots/0000000000000009-0000000000000003.snapshot.bak",
-		"wal/notes", "wal/2.wal", "wal/0000000000000002.wal.bak", "wal/000000000000000A.wal",
-	}
-	for _, name := range others {
-		disk.WriteFile(path.Join(dataDir, name), []byte("x"))
-	}
-	require.Equal(t, m, mustOpen(t, disk, large).Log().Restored().Snapshot)
-	for _, name := range others {
-		require.Contains(t, disk.Files(), path.Join(dataDir, name))
-	}
-}
-
-// A Save may name a snapshot as soon as Write or Received has returned.
-func TestCompleteSnapshotIsDurableBeforeItsSave(t *testing.T) {
-	own, received := snapshotOf(4, 1), snapshotOf(9, 2)
-	state := varied(200_000)
-	disk, d := newLog(t, large)
-	require.NoError(t, d.Snapshots().Write(own, state))
-	_, _, err := receive(d, fileOf(t, received, state), 1000)
-	require.NoError(t, err)
-	disk.Crash(simdisk.LoseUnsynced)
-	names := filesIn(disk, "snapshots", ".complete")
-	require.Len(t, names, 2)
-	require.True(t, bytes.Equal(fileOf(t, own, state), read(t, disk, names[0])))
-	require.True(t, bytes.Equal(fileOf(t, received, state), read(t, disk, names[1])))
-}
-
-func TestCorruptReceivedSnapshotNamesTheLeadersFile(t *testing.T) {
-	file := fileOf(t, snapshotOf(5, 1), varied(1000))
-	file[len(file)-500] ^= 1
-	_, d := newLog(t, tiny)
-	_, _, err := receive(d, file, 100)
-	require.Regexp(t, `leader.* snapshots/ .*corrupt.* transfer`, err)
 }

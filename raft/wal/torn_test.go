@@ -1,113 +1,178 @@
 package wal_test
 
 import (
-	"bytes"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"dbdb/raft"
 	"dbdb/raft/wal"
 	"dbdb/tests/simdisk"
 )
 
-// torn returns a disk with three synced frames and an unsynced one with three
-// entries of size bytes, and where that one is.
-func torn(t *testing.T, size int) (disk *simdisk.Disk, h *history, from, to int) {
-	t.Helper()
-	h = several(3)
-	h.next(4, 1, 3, size)
-	disk, d := newLog(t, large)
-	save(t, d, h.saves[:3]...)
-	from = used(read(t, disk, segments(disk)[0]))
-	require.NoError(t, d.Log().Write(h.saves[3]))
-	return disk, h, from, used(read(t, disk, segments(disk)[0]))
+// This file tests recovery from a torn write, which is a frame that a crash left incomplete before it was synced.
+// Recovery must keep an unsynced frame if all of it survived, and must erase the frame otherwise.
+
+// multiSectorEntrySize makes a frame of three entries span seven or eight disk sectors.
+const multiSectorEntrySize = 1130
+
+// unsyncedFrame describes a frame that was written but not synced.
+type unsyncedFrame struct {
+	save         raft.Save
+	segment      string
+	start, end   int           // the frame's offsets in the segment
+	stateWithout raft.Restored // the state if the frame is lost
+	stateWith    raft.Restored // the state if the frame survives
 }
 
-// requireRepaired opens a disk after a crash during its fourth Save, and again,
-// and writes on. The first three must be there, the fourth may only be there whole.
-func requireRepaired(t *testing.T, disk *simdisk.Disk, h *history, from int, whole bool) {
+// diskWithUnsyncedFrame returns a disk on which an unsynced frame follows a few synced frames. The unsynced frame
+// begins a new term, and replaces the whole log with three entries of the given size.
+func diskWithUnsyncedFrame(t *testing.T, entrySize int) (*simdisk.Disk, unsyncedFrame) {
 	t.Helper()
-	want := h.states[3]
-	if whole {
-		want = h.states[4]
+	const synced = 3
+	w := workloadOfLength(synced)
+	w.add(step{term: 4, truncateFrom: 1, entries: 3, entrySize: entrySize})
+	disk, dir := newDir(t, largeSegment)
+	segment := newestSegment(disk)
+
+	mustSave(t, dir, w.saves[:synced]...)
+	start := usedBytes(t, disk, segment)
+	require.NoError(t, dir.Log().Write(w.saves[synced]))
+
+	return disk, unsyncedFrame{
+		save:         w.saves[synced],
+		segment:      segment,
+		start:        start,
+		end:          usedBytes(t, disk, segment),
+		stateWithout: w.stateAfter[synced],
+		stateWith:    w.finalState(),
 	}
-	left := used(read(t, disk, segments(disk)[0]))
-	d := mustOpen(t, disk, large)
-	requireSame(t, want, d.Log().Restored())
-	if repair := d.Repaired(); !whole && left > from {
-		require.Equal(t, &wal.Repair{File: segments(disk)[0], Offset: int64(from), Bytes: int64(left - from)}, repair)
-	} else {
-		require.Nil(t, repair)
+}
+
+// requireRecoveryKeeps checks that recovery restores the frame and repairs nothing, even after a second crash.
+func requireRecoveryKeeps(t *testing.T, disk *simdisk.Disk, frame unsyncedFrame) {
+	t.Helper()
+	dir := mustOpen(t, disk, largeSegment)
+	requireSameState(t, frame.stateWith, dir.Log().Restored())
+	require.Nil(t, dir.Repaired())
+
+	dir, restored := crashAndReopen(t, disk, largeSegment)
+	requireSameState(t, frame.stateWith, restored)
+	require.Nil(t, dir.Repaired())
+}
+
+// requireRecoveryErases checks that recovery erases whatever survived of the frame, and reports the repair.
+func requireRecoveryErases(t *testing.T, disk *simdisk.Disk, frame unsyncedFrame) {
+	t.Helper()
+	var wantRepair *wal.Repair
+	if tornBytes := usedBytes(t, disk, frame.segment) - frame.start; tornBytes > 0 {
+		wantRepair = &wal.Repair{File: frame.segment, Offset: int64(frame.start), Bytes: int64(tornBytes)}
 	}
-	disk.Crash(simdisk.LoseUnsynced) // the repair is durable before anything else is done
-	if !whole {
-		require.LessOrEqual(t, used(read(t, disk, segments(disk)[0])), from, "remnants of the torn frame")
-	}
-	d = mustOpen(t, disk, large)
-	require.Nil(t, d.Repaired())
-	requireSame(t, want, d.Log().Restored())
-	if !whole {
-		save(t, d, h.saves[3])
-		require.NoError(t, d.Close())
-		requireSame(t, h.states[4], mustOpen(t, disk, large).Log().Restored())
-	}
+
+	dir := mustOpen(t, disk, largeSegment)
+	requireSameState(t, frame.stateWithout, dir.Log().Restored())
+	require.Equal(t, wantRepair, dir.Repaired())
+
+	// The repair is durable as soon as Open returns.
+	disk.Crash(simdisk.LoseUnsynced)
+	require.LessOrEqual(t, usedBytes(t, disk, frame.segment), frame.start, "bytes of the torn frame remain")
+	dir = mustOpen(t, disk, largeSegment)
+	requireSameState(t, frame.stateWithout, dir.Log().Restored())
+	require.Nil(t, dir.Repaired())
+
+	// The server can repeat the lost Save.
+	mustSave(t, dir, frame.save)
+	require.NoError(t, dir.Close())
+	dir = mustOpen(t, disk, largeSegment)
+	requireSameState(t, frame.stateWith, dir.Log().Restored())
 }
 
 func TestEveryPrefixOfATornFrameIsRepaired(t *testing.T) {
 	t.Parallel()
-	disk, h, from, to := torn(t, 300)
-	for kept := 0; kept <= to-from; kept++ {
-		crashed := disk.Clone(scripted(kept))
-		crashed.Crash(simdisk.KeepPrefix)
-		requireRepaired(t, crashed, h, from, kept == to-from)
+	const entrySize = 300
+	original, frame := diskWithUnsyncedFrame(t, entrySize)
+	allBytes := frame.end - frame.start
+
+	for keptBytes := 0; keptBytes <= allBytes; keptBytes++ {
+		// KeepPrefix draws one random number, which is the length of the surviving prefix.
+		disk := original.Clone(&scriptedRand{numbers: []int{keptBytes}})
+		disk.Crash(simdisk.KeepPrefix)
+
+		if keptBytes == allBytes {
+			requireRecoveryKeeps(t, disk, frame)
+		} else {
+			requireRecoveryErases(t, disk, frame)
+		}
 	}
 }
 
 func TestEverySubsetOfATornFramesSectorsIsRepaired(t *testing.T) {
 	t.Parallel()
-	disk, h, from, to := torn(t, 1130)
-	sectors := (to-1)/512 - from/512 + 1
-	require.LessOrEqual(t, sectors, 8)
-	require.GreaterOrEqual(t, sectors, 7)
-	for subset := range 1 << sectors {
-		var bits []int
-		for k := range sectors {
-			bits = append(bits, subset>>k&1)
+	original, frame := diskWithUnsyncedFrame(t, multiSectorEntrySize)
+	firstSector := frame.start / simdisk.SectorBytes
+	lastSector := (frame.end - 1) / simdisk.SectorBytes
+	sectors := lastSector - firstSector + 1
+	require.Contains(t, []int{7, 8}, sectors, "the frame must have many subsets of sectors, but few enough to try all")
+	allSectors := (1 << sectors) - 1
+
+	for subset := 0; subset <= allSectors; subset++ {
+		// KeepSectors draws one random number for each sector, and keeps the sector if the number is 1.
+		keep := make([]int, sectors)
+		for k := range keep {
+			keep[k] = (subset >> k) & 1
 		}
-		crashed := disk.Clone(scripted(bits...))
-		crashed.Crash(simdisk.KeepSectors)
-		requireRepaired(t, crashed, h, from, subset == 1<<sectors-1)
+		disk := original.Clone(&scriptedRand{numbers: keep})
+		disk.Crash(simdisk.KeepSectors)
+
+		if subset == allSectors {
+			requireRecoveryKeeps(t, disk, frame)
+		} else {
+			requireRecoveryErases(t, disk, frame)
+		}
 	}
 }
 
-// A client may store the bytes of a frame. They must not pass for evidence that
-// the torn frame around them was once synced.
+// A client may store a value that contains WAL frames. If the frame around that value is torn, recovery must not
+// take the frames in the value for later frames, and report corruption. The segment's salt tells them apart.
 func TestValueThatLooksLikeAFrameIsNoEvidence(t *testing.T) {
-	other := filled(t, several(3), large)
-	frames := read(t, other, segments(other)[0])[wal.HeaderBytes:]
+	const (
+		synced        = 3
+		copiedBytes   = 200 // This is enough for all the frames of the other WAL.
+		offsetInValue = 700 // This is beyond the sector that the crash loses.
+	)
+	w := workloadOfLength(synced)
+	otherDisk := diskWithWorkload(t, w, largeSegment)
+	foreignFrames := readFile(t, otherDisk, newestSegment(otherDisk))[wal.HeaderBytes:]
+	w.add(step{term: 4, entries: 1, entrySize: 2000})
+	tornSave := w.saves[synced]
+	copy(tornSave.Entries[0].Data[offsetInValue:], foreignFrames[:copiedBytes])
 
-	h := several(3)
-	h.next(4, 0, 1, 2000)
-	copy(h.saves[3].Entries[0].Data[700:], frames[:200])
-	opt := options(large)
-	opt.Random = bytes.NewReader(bytes.Repeat([]byte("salt"), 100))
-	disk := simdisk.New(scripted(0, 1, 1, 1, 1, 1))
-	d, err := wal.Open(disk, dataDir, opt)
+	const lose, keep = 0, 1
+	disk := simdisk.New(&scriptedRand{numbers: []int{lose, keep, keep, keep, keep, keep}})
+	differentSalt := options(largeSegment)
+	differentSalt.Random = strings.NewReader(strings.Repeat("salt", 100))
+	dir, err := wal.Open(disk, dataDir, differentSalt)
 	require.NoError(t, err)
-	save(t, d, h.saves[:3]...)
-	require.NoError(t, d.Log().Write(h.saves[3]))
+	mustSave(t, dir, w.saves[:synced]...)
+	require.NoError(t, dir.Log().Write(tornSave))
+
 	disk.Crash(simdisk.KeepSectors)
-	d = mustOpen(t, disk, large)
-	require.NotNil(t, d.Repaired())
-	requireSame(t, h.states[3], d.Log().Restored())
+	dir = mustOpen(t, disk, largeSegment)
+
+	require.NotNil(t, dir.Repaired())
+	requireSameState(t, w.stateAfter[synced], dir.Log().Restored())
 }
 
-// A killed process leaves an unsynced frame that the next one can read, and acts on. After that
-// a power failure must not remove it.
+// A killed process leaves its unsynced frame in the page cache. The next process reads the frame and acts on it,
+// so a later power failure must not lose the frame.
 func TestFrameOfAKilledProcessIsSyncedBeforeItIsRestored(t *testing.T) {
-	disk, h, _, _ := torn(t, 1130)
+	disk, frame := diskWithUnsyncedFrame(t, multiSectorEntrySize)
+
 	disk.Crash(simdisk.KillProcess)
-	requireSame(t, h.states[4], mustOpen(t, disk, large).Log().Restored())
-	_, r := restart(t, disk, large)
-	requireSame(t, h.states[4], r)
+	afterKill := mustOpen(t, disk, largeSegment).Log().Restored()
+	_, afterPowerFailure := crashAndReopen(t, disk, largeSegment)
+
+	requireSameState(t, frame.stateWith, afterKill)
+	requireSameState(t, frame.stateWith, afterPowerFailure)
 }
