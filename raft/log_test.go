@@ -38,6 +38,8 @@ func TestLogLookupsStopAtBase(t *testing.T) {
 	require.True(t, l.matches(base, baseTerm))
 
 	// Outside that range, a term is unknown and must not be taken for 0 (etcd-io/raft 76f1249).
+	require.False(t, l.matches(base-1, 0))
+	require.False(t, l.matches(last.Index+1, 0))
 	require.False(t, l.matches(base-1, baseTerm))
 	require.False(t, l.matches(last.Index+1, last.Term))
 	require.Panics(t, func() { l.term(base - 1) })

@@ -338,6 +338,7 @@ func TestTargetWaitsForVotesOverSlowLink(t *testing.T) {
 	s.settle()
 
 	ticks(s, 4*s.cfg.ElectionTicks-1)
+	require.Equal(t, Candidate, s.state, "the election must not have timed out yet")
 	s.winVoteOf("n3")
 
 	require.Equal(t, Leader, s.state)

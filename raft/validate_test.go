@@ -10,6 +10,9 @@ import (
 // These tests check that Validate rejects the messages that no correct server could have sent. Most cases take a valid
 // request, and corrupt one of its fields.
 
+// tooManyBytes is an impossible size for a snapshot. It is a literal, so that the tests notice if the limit is lifted.
+const tooManyBytes = 1 << 51
+
 type validatableMessage interface{ Validate() error }
 
 func validAppendEntries() AppendEntriesArgs {
@@ -116,7 +119,7 @@ func TestValidateRejectsMalformedInstallSnapshot(t *testing.T) {
 		"begins beyond the file":  func(a *InstallSnapshotArgs) { a.Offset = a.Size + 1 },
 		"ends beyond the file":    func(a *InstallSnapshotArgs) { a.Offset = a.Size - chunkBytes/2 },
 		"offset that overflows":   func(a *InstallSnapshotArgs) { a.Offset = math.MaxUint64 },
-		"file too large":          func(a *InstallSnapshotArgs) { a.Size = 2 * maxSnapshotBytes },
+		"file too large":          func(a *InstallSnapshotArgs) { a.Size = tooManyBytes },
 		"middle chunk with Done":  func(a *InstallSnapshotArgs) { a.Done = true },
 		"last chunk without Done": func(a *InstallSnapshotArgs) { a.Offset = a.Size - chunkBytes },
 		"chunk too large": func(a *InstallSnapshotArgs) {
@@ -143,7 +146,7 @@ func TestValidateRejectsOtherMalformedMessages(t *testing.T) {
 		"AppendEntries reply, term 0":             AppendEntriesReply{},
 		"AppendEntries reply, index too large":    AppendEntriesReply{Term: 1, ConflictIndex: 2 * MaxIndex},
 		"InstallSnapshot reply, term 0":           InstallSnapshotReply{},
-		"InstallSnapshot reply, offset too large": InstallSnapshotReply{Term: 1, Offset: 2 * maxSnapshotBytes},
+		"InstallSnapshot reply, offset too large": InstallSnapshotReply{Term: 1, Offset: tooManyBytes},
 		"TimeoutNow, no leader":                   TimeoutNowArgs{Term: 1},
 		"TimeoutNow, term 0":                      TimeoutNowArgs{LeaderID: "n2"},
 		"TimeoutNow, term too large":              TimeoutNowArgs{LeaderID: "n2", Term: 2 * MaxTerm},
