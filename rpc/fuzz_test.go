@@ -265,10 +265,10 @@ func repairFrames(data []byte) []byte {
 	repaired := bytes.Clone(data)
 	rest := repaired
 	for len(rest) >= headerBytes {
-		claimedLength := int(binary.BigEndian.Uint32(rest))
-		length := min(claimedLength, len(rest)-prefixBytes)
+		claimedLength := binary.BigEndian.Uint32(rest)
+		length := min(claimedLength, uint32(len(rest)-prefixBytes))
 		current := rest[:prefixBytes+length]
-		binary.BigEndian.PutUint32(current, uint32(length))
+		binary.BigEndian.PutUint32(current, length)
 		checksum := frameCRC(current, current[prefixBytes:])
 		binary.BigEndian.PutUint32(current[lengthBytes:], checksum)
 		rest = rest[len(current):]

@@ -7,6 +7,7 @@ import (
 	"math"
 	"net"
 	"net/netip"
+	"os"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -172,12 +173,14 @@ func (c *rawConn) requireFrame(want frameKind) frame {
 	}
 }
 
-// requireClosed discards all input until the other side closes or resets the connection. If the connection
-// stays open, synctest fails the test with a deadlock.
+// requireClosed discards all input until the other side closes or resets the connection. It fails the test
+// if the connection is still open after an hour of virtual time.
 func (c *rawConn) requireClosed() {
 	c.t.Helper()
-	_, _ = io.Copy(io.Discard, c.in)
-	_, err := c.in.ReadByte()
+	_ = c.SetReadDeadline(time.Now().Add(time.Hour)) // This fails only on a closed connection.
+	_, err := io.Copy(io.Discard, c.in)
+	require.NotErrorIs(c.t, err, os.ErrDeadlineExceeded, "the other side must close the connection")
+	_, err = c.in.ReadByte()
 	require.Error(c.t, err)
 }
 

@@ -90,6 +90,7 @@ func TestMessageAppendedToABufferDecodesUnchanged(t *testing.T) {
 
 			require.NoError(t, err)
 			assert.Equal(t, sample.message, decoded)
+			assert.Equal(t, existing+string(sample.encoded()), string(buf), "encoding must only append to the buffer")
 		})
 	}
 }
