@@ -2,6 +2,7 @@ package replica_test
 
 import (
 	"cmp"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -238,6 +239,18 @@ var (
 )
 
 func failedWith(err error) outcome { return outcome{ended: true, err: err} }
+
+// GoString makes a failed assertion print the error's text instead of its address.
+func (o outcome) GoString() string {
+	switch {
+	case !o.ended:
+		return "pending"
+	case o.err == nil:
+		return "succeeded"
+	default:
+		return fmt.Sprintf("failedWith(%q)", o.err)
+	}
+}
 
 func (o *outcome) record(err error) {
 	if o.ended {

@@ -102,6 +102,11 @@ func TestTakeSnapshotWritesOneSnapshotOfAShortLog(t *testing.T) {
 
 	require.Len(t, r.snapshots.writes, 1)
 	require.Equal(t, noopEntry.index+1, r.snapshots.writes[0].snapshot.Index)
+
+	r.snapshots.writes[0].done(nil)
+	r.mustCommit("y")
+
+	require.Len(t, r.snapshots.writes, 1, "one call of TakeSnapshot must cause only one snapshot")
 }
 
 func TestOneSnapshotIsWrittenAtATime(t *testing.T) {

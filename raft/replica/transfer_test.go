@@ -81,6 +81,20 @@ func TestSecondTransferToASilentServerIsRefused(t *testing.T) {
 	require.Equal(t, failedWith(raft.ErrNoTransfer), second)
 }
 
+// n3 never stores x, so the leader sends no TimeoutNow, and knows that n3 will not start an election.
+func TestTransferToAServerThatNeverCatchesUpFails(t *testing.T) {
+	r := newLeader(t)
+	r.mustCommit("x")
+
+	var transfer outcome
+	r.TransferLeadership("n3", transfer.record)
+	require.Equal(t, pending, transfer)
+
+	r.tickWithReplies(silentTargetTicks, "n2")
+	require.Empty(t, r.transport.timeoutNows)
+	require.Equal(t, failedWith(raft.ErrNoTransfer), transfer)
+}
+
 func TestTransferEndsBeforeTheNextBegins(t *testing.T) {
 	r := newLeader(t)
 	var first, second outcome
