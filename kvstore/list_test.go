@@ -46,13 +46,14 @@ func TestListReturnsMatchingKeysInOrder(t *testing.T) {
 func TestListIsUnaffectedByLaterCommands(t *testing.T) {
 	s := New()
 	s.Apply(1, encodeOps(t, setOp("x", "1")))
-	s.Apply(2, encodeOps(t, setOp("y", "2")))
-	want := []Entry{{Key: "x", Value: "1", Index: 1}, {Key: "y", Value: "2", Index: 2}}
+	s.Apply(2, encodeOps(t, setOp("y", "")))
+	s.Apply(3, encodeOps(t, setOp("x", "3")))
+	want := []Entry{{Key: "x", Value: "3", Index: 3}, {Key: "y", Value: "", Index: 2}}
 	entries, _ := s.List("", "")
 	require.Equal(t, want, slices.Collect(entries))
 
-	s.Apply(3, encodeOps(t, setOp("a", "new")))
-	s.Apply(4, encodeOps(t, delOp("x")))
+	s.Apply(4, encodeOps(t, setOp("a", "new")))
+	s.Apply(5, encodeOps(t, delOp("x")))
 
 	assert.Equal(t, want, slices.Collect(entries))
 }

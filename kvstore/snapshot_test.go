@@ -93,6 +93,17 @@ func TestSnapshotHoldsTTLs(t *testing.T) {
 	assert.Equal(t, s.Hash(), restored.Hash())
 }
 
+func TestReplicasThatReplaceATTLDifferentlyHaveDifferentHashes(t *testing.T) {
+	s := sampleStore(t)
+	applyOps(t, s, setOp("y", "1").withTTL(30))
+	restored := storeFromSnapshot(t, s.Snapshot())
+
+	applyOps(t, s, setOp("y", "1").withTTL(31))
+	applyOps(t, restored, setOp("y", "1").withTTL(30))
+
+	assert.NotEqual(t, s.Hash(), restored.Hash(), "a set must replace the key's TTL, and the hash must cover the TTL")
+}
+
 // Once the last key with a TTL is gone, a release without TTLs can read the snapshots again.
 func TestSnapshotUsesTheTTLFormatOnlyWhileAKeyHasATTL(t *testing.T) {
 	s := sampleStore(t)

@@ -228,6 +228,8 @@ func TestLoadVerifiesTheDataThatTheCallbackDoesNotRead(t *testing.T) {
 			// If the file is intact, Load returns the callback's result.
 			err := dir.Snapshots().Load(sampleSnapshot, readNothing)
 			require.ErrorIs(t, err, callbackErr)
+			err = dir.Snapshots().Load(sampleSnapshot, readAndDiscard)
+			require.NoError(t, err, "the callback's result must not affect the next Load")
 
 			// Corruption takes precedence over the callback's error, because it may have caused that error.
 			const insideLastBlock = multiBlockSize
