@@ -57,3 +57,18 @@ func TestListIsUnaffectedByLaterCommands(t *testing.T) {
 
 	assert.Equal(t, want, slices.Collect(entries))
 }
+
+// List copies a small range into a slice, but iterates over copies of the trees for a large range.
+func TestLargeListIsUnaffectedByLaterCommands(t *testing.T) {
+	s := New()
+	for k := range maxCopiedEntries + 1 {
+		applyOps(t, s, setOp(numberedKey(k), "old"))
+	}
+	entries, _ := s.List("", "")
+
+	applyOps(t, s, setOp(numberedKey(0), "new").withTTL(30))
+
+	listed := slices.Collect(entries)
+	require.Len(t, listed, maxCopiedEntries+1)
+	assert.Equal(t, Entry{Key: numberedKey(0), Value: "old", Index: 1, TTL: noTTL}, listed[0])
+}

@@ -53,6 +53,14 @@ func restartWithEachBitFlipped(t *testing.T, original *simdisk.Disk, name string
 	return tolerated
 }
 
+// requireNoneTolerated reports only the first tolerated flip, because one missing check lets hundreds through.
+func requireNoneTolerated(t *testing.T, tolerated []toleratedFlip, name string) {
+	t.Helper()
+	if len(tolerated) > 0 {
+		t.Fatalf("%d flipped bits in %s went undetected, the first at offset %d", len(tolerated), name, tolerated[0].offset)
+	}
+}
+
 func TestFlippedBitInAnOlderSegmentIsCorruption(t *testing.T) {
 	t.Parallel()
 	disk := diskWithWorkload(t, workloadOfLength(15), tinySegment)
@@ -62,7 +70,7 @@ func TestFlippedBitInAnOlderSegmentIsCorruption(t *testing.T) {
 	for _, segment := range segments[:len(segments)-1] {
 		tolerated := restartWithEachBitFlipped(t, disk, segment)
 
-		require.Empty(t, tolerated, segment)
+		requireNoneTolerated(t, tolerated, segment)
 	}
 }
 
@@ -187,7 +195,7 @@ func TestFlippedBitInASnapshotIsCorruption(t *testing.T) {
 
 	tolerated := restartWithEachBitFlipped(t, disk, snapshotPath(sampleSnapshot))
 
-	require.Empty(t, tolerated)
+	requireNoneTolerated(t, tolerated, snapshotPath(sampleSnapshot))
 }
 
 func TestFlippedBitInTheIdentityIsRejected(t *testing.T) {
