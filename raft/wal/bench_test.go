@@ -18,6 +18,7 @@ func BenchmarkAppend(b *testing.B) {
 	for _, size := range []int{128, 4 * kibibyte, 64 * kibibyte} {
 		b.Run(fmt.Sprintf("%dB", size), func(b *testing.B) {
 			dir := openWithDefaults(b, b.TempDir())
+			dir.Log().Restored() // Until this call, every Write also copies the whole log in memory.
 			next := entry{index: 1, term: 1, size: size}.build()
 			b.SetBytes(int64(size))
 			b.ReportAllocs()
@@ -40,6 +41,7 @@ func BenchmarkRestart(b *testing.B) {
 	const totalEntries, entriesPerFrame = 1_000_000, 10
 	dirPath := b.TempDir()
 	writer := openWithDefaults(b, dirPath)
+	writer.Log().Restored() // Until this call, every Write also copies the whole log in memory.
 	for first := raft.Index(1); first <= totalEntries; first += entriesPerFrame {
 		save := raft.Save{Term: 1, VotedFor: "node1.01020304"}
 		for k := range raft.Index(entriesPerFrame) {
