@@ -30,27 +30,42 @@ const getHelp = `On a terminal, a missing trailing newline is added. -o json pri
   dbdb get photo > copy.jpg
 `
 
-// get prints the bytes of a value.
+// get prints the value of a key. If the key is missing, it fails with exitNotFound.
 func (c *client) get(ctx context.Context) error {
-	e, err := c.db.Get(ctx, c.words[0])
-	if err != nil && !errors.Is(err, dbdb.ErrNotFound) {
-		return c.explain(err)
-	}
-	var printErr error
-	switch {
-	case c.output == "json": // A missing key is printed too, with index 0, which a script can pass to --if.
-		e.Key = c.words[0]
-		r := newRecord(dbdb.Event{Entry: e})
-		r.Data = r.Value
-		_, printErr = c.Out.Write(cluster.JSON(r))
-	case err == nil:
-		if isTerminal(c.Out) && !strings.HasSuffix(e.Value, "\n") {
-			e.Value += "\n"
+	key := c.words[0]
+	entry, err := c.db.Get(ctx, key)
+	if errors.Is(err, dbdb.ErrNotFound) {
+		if c.output == "json" {
+			// The entry of a missing key has index 0, which a script can pass to "set --if" to create the key.
+			_ = c.printEntryAsJSON(key, entry) // The missing key takes precedence over a write error.
 		}
-		_, printErr = io.WriteString(c.Out, e.Value)
-	}
-	if err != nil {
 		return cli.Exit(exitNotFound, "%w", err)
 	}
-	return printErr
+	if err != nil {
+		return c.explain(err)
+	}
+
+	if c.output == "json" {
+		return c.printEntryAsJSON(key, entry)
+	}
+	return c.printValue(entry.Value)
+}
+
+// printEntryAsJSON prints the record that dbdb list would print for the key, plus the field "data".
+func (c *client) printEntryAsJSON(key string, entry dbdb.Entry) error {
+	entry.Key = key // Get leaves the field empty if the key is missing.
+	// Records also serve dbdb watch, so newRecord takes an Event: an entry that may be marked as deleted.
+	r := newRecord(dbdb.Event{Entry: entry})
+	r.Data = r.Value // GET /get calls the value "data". With both names, one script can read either output.
+	_, err := c.Out.Write(cluster.JSON(r))
+	return err
+}
+
+// printValue prints the exact bytes of a value, except that it ends the last line on a terminal.
+func (c *client) printValue(value string) error {
+	if isTerminal(c.Out) && !strings.HasSuffix(value, "\n") {
+		value += "\n"
+	}
+	_, err := io.WriteString(c.Out, value)
+	return err
 }
