@@ -14,7 +14,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// This file tests how the cluster learns the new address of a member, and how it rejects a wrong address.
+// This file tests how the cluster learns the new address of a member, and how it rejects a wrong address. The
+// configuration records each member's addresses. A member that restarts elsewhere asks the leader to update them, and
+// the leader first checks that it can reach the member there.
 
 // A node logs these messages before and after the cluster records its new address.
 const (

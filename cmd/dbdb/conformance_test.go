@@ -22,18 +22,19 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// This file tests that a node follows the rules of HTTP, whether its fast path or net/http serves a request.
+// This file tests that a node follows the rules of HTTP, whether its fast path or net/http serves a request. The
+// fast path is the node's own small HTTP server, for simple GET and POST requests whose headers it knows.
 
 // wire is one way to send raw HTTP to a node: with or without TLS, a token and extra headers.
 type wire struct {
 	*machine
 	https, token bool
-	headers      string   // sent with every request; any header here bypasses the fast path
+	headers      string   // sent with every request
 	clientFlags  []string // passed to both commands and nodes
 	nodeFlags    []string
 }
 
-// wires are the fast path and net/http, with and without a token and TLS.
+// wires are the fast path, net/http, and the fast path with a token, each with and without TLS.
 var wires = map[string]wire{
 	"fastpath":     {},
 	"nethttp":      {headers: otherHeader},
@@ -45,7 +46,7 @@ var wires = map[string]wire{
 
 const (
 	bearerHeader = "Authorization: Bearer secret\r\n"
-	otherHeader  = "X-Other: 1\r\n"
+	otherHeader  = "X-Other: 1\r\n" // The fast path leaves a request with an unknown header to net/http.
 )
 
 // onEveryWire runs a test on all wires, in virtual time.
@@ -168,24 +169,35 @@ func (w wire) call(n *testNode, line, body string) wireResponse {
 	return w.send(n, w.request(line, body), keepOpen)
 }
 
+// The node's token is "secret". A client may send it as a bearer token, or as the password of basic authentication.
 func TestHTTPAuthSchemeIsCaseInsensitive(t *testing.T) {
-	onEveryWire(t, func(t *testing.T, w wire) {
-		if !w.token {
-			return
-		}
-		n := w.start("node1", "--bootstrap")
-		w.headers = ""
+	cases := map[string]int{
+		"bearer secret":      http.StatusOK,
+		"BEARER   secret":    http.StatusOK,
+		"basic OnNlY3JldA==": http.StatusOK,           // This is ":secret" in base64.
+		"bearer SECRET":      http.StatusUnauthorized, // The token itself is case-sensitive.
+		"bearer":             http.StatusUnauthorized,
+		"bearersecret":       http.StatusUnauthorized,
+		"Digest secret":      http.StatusUnauthorized,
+		"Basic secret":       http.StatusUnauthorized,
+	}
+	for _, name := range []string{"token", "token-tls"} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T, m *machine) {
+				w := wires[name].on(m)
+				n := w.start("node1", "--bootstrap")
+				w.headers = "" // Drop the wire's own Authorization header.
 
-		for credentials, want := range map[string]int{
-			"bearer secret": 200, "BEARER   secret": 200, "basic OnNlY3JldA==": 200,
-			"bearer SECRET": 401, "bearer": 401, "bearersecret": 401, "Digest secret": 401, "Basic secret": 401,
-		} {
-			resp := w.with("Authorization: "+credentials).call(n, "GET /get?key=x", "")
-			assert.Equal(t, want, resp.StatusCode, credentials)
-		}
-	})
+				for credentials, want := range cases {
+					resp := w.with("Authorization: "+credentials).call(n, "GET /get?key=x", "")
+					assert.Equal(t, want, resp.StatusCode, credentials)
+				}
+			})
+		})
+	}
 }
 
+// A client that half-closes its connection has finished sending, but still reads. Its request must not be canceled.
 func TestHTTPHalfCloseGetsTheResponse(t *testing.T) {
 	onEveryRealWire(t, func(t *testing.T, w wire) {
 		n := w.start("node1", "--bootstrap")
@@ -305,6 +317,7 @@ func TestHTTPConditionalGet(t *testing.T) {
 	})
 }
 
+// With redirect=1, a follower redirects the client to the leader instead of serving the request.
 func TestHTTPRedirectKeepsKeyAndQuery(t *testing.T) {
 	onEveryWire(t, func(t *testing.T, w wire) {
 		node1 := w.start("node1", "--bootstrap")
@@ -352,7 +365,8 @@ func TestHTTPMetricsCountEveryRead(t *testing.T) {
 			metrics := w.call(n, "GET /metrics", "").text
 			match := regexp.MustCompile(`dbdb_read_seconds_count (\d+)`).FindStringSubmatch(metrics)
 			require.NotNil(t, match)
-			count, _ := strconv.Atoi(match[1])
+			count, err := strconv.Atoi(match[1])
+			require.NoError(t, err)
 			return count
 		}
 

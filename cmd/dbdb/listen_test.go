@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// A node limits its connections to a share of its file descriptors, so that it can always open another WAL file.
 func TestConnectionsLeaveFileDescriptorsToTheLog(t *testing.T) {
 	const (
 		openFiles    = 300

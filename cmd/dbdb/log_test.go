@@ -66,7 +66,7 @@ func TestEveryDroppedLogLineIsCounted(t *testing.T) {
 			log.Info("a line")
 			time.Sleep(time.Microsecond)
 		}
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // Let the slow writer drain the queue.
 
 		seen := strings.Count(w.String(), `msg="a line"`)
 		require.Less(t, seen, logged)

@@ -130,7 +130,7 @@ func TestAllMissingFlagsAreNamedAtOnce(t *testing.T) {
 	requireEmptyDirectory(t)
 }
 
-func TestHelpAndVersionGoToStdout(t *testing.T) {
+func TestHelpListsEveryFlagOnStdout(t *testing.T) {
 	for _, args := range [][]string{{"--help"}, {"-h"}, {"-help"}, {"--node-id", "n", "--help"}} {
 		code, stdout, stderr := runOnce(t, nil, args...)
 		assert.Equal(t, 0, code)
@@ -140,8 +140,11 @@ func TestHelpAndVersionGoToStdout(t *testing.T) {
 		}
 		assert.NotRegexp(t, `(?m)^\s+-[a-z]`, stdout, "a flag is shown with one dash")
 	}
+}
 
+func TestVersionGoesToStdout(t *testing.T) {
 	code, stdout, stderr := runOnce(t, nil, "--version")
+
 	assert.Equal(t, 0, code)
 	assert.Empty(t, stderr)
 	want := fmt.Sprintf(`^dbdb .*go1\.\d+.*\nIt works in clusters of version 6 to %d\.\n$`, raft.MaxVersion())

@@ -91,7 +91,7 @@ func TestRemovedMemberThatMovedDoesNotReturnByItself(t *testing.T) {
 		moved.awaitLog("level=WARN msg=\"node3 was removed at index ")
 		const rejection = `err="no such member`
 		moved.awaitLog(rejection)
-		time.Sleep(10 * time.Second)
+		time.Sleep(10 * time.Second) // Leave time for a retry, which must not happen.
 		moved.halt()
 		assert.Equal(t, 1, strings.Count(moved.log.String(), rejection), "node3 must not retry the address update")
 		assert.Equal(t, 2, node1.voters())

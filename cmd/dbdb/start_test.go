@@ -281,31 +281,64 @@ func TestPortInUseExitsWithCode5(t *testing.T) {
 	n.awaitFailure(exitListen, "cannot listen on %s (HTTP): address already in use", n.addr())
 }
 
-func TestUnusableDataDirectoryEndsNode(t *testing.T) {
+func TestNodeExitsIfItsDataDirectoryIsInUse(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, node2 := m.newPair()
+
 		second := m.newNode("node1").withDataDir(node1.dir).start("--bootstrap")
+
 		second.awaitFailure(exitData, "data directory %s is in use by another dbdb (pid %d)", node1.dir, os.Getpid())
-
-		copied := node2.clone().dir
-		clone := m.newNode("node2").withDataDir(copied).start("--join", node1.addr())
-		clone.awaitFailure(exitData, "node2 is already running at localhost:%d with a copy of data directory %s: "+
-			"stop it first, or delete this copy and start a node with another name", node2.raftPort, copied)
-
-		renamed := m.newNode("node3").withDataDir(copied).start()
-		renamed.awaitFailure(exitData, `data directory %s holds the data of "node2", not "node3"`, copied)
 		checkServing(t, node2, node1)
+	})
+}
 
-		testkit.WriteFile(t, filepath.Join(copied, "identity.json"), "{}")
-		damaged := m.newNode("node2").withDataDir(copied).start()
+// A copy has the identity of the original. If both ran, one member could vote twice in a term.
+func TestNodeExitsOnACopyOfARunningNodesData(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, node2 := m.newPair()
+
+		clone := node2.clone().start("--join", node1.addr())
+
+		clone.awaitFailure(exitData, "node2 is already running at localhost:%d with a copy of data directory %s: "+
+			"stop it first, or delete this copy and start a node with another name", node2.raftPort, clone.dir)
+		checkServing(t, node2, node1)
+	})
+}
+
+func TestNodeExitsOnTheDataOfAnotherNode(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, node2 := m.newPair()
+		copied := node2.clone().dir
+
+		node3 := m.newNode("node3").withDataDir(copied).start()
+
+		node3.awaitFailure(exitData, `data directory %s holds the data of "node2", not "node3"`, copied)
+		checkServing(t, node2, node1)
+	})
+}
+
+func TestNodeExitsOnACorruptIdentity(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		_, node2 := m.newPair()
+		damaged := node2.clone()
+		testkit.WriteFile(t, filepath.Join(damaged.dir, "identity.json"), "{}")
+
+		damaged.start()
+
 		assert.Equal(t, exitCorrupt, damaged.awaitExit())
-		assert.Contains(t, damaged.log.String(), "\ndbdb: "+copied+"/identity.json is corrupt at offset 0: ")
+		assert.Contains(t, damaged.log.String(), "\ndbdb: "+damaged.dir+"/identity.json is corrupt at offset 0: ")
+	})
+}
 
-		file := m.newNode("node3")
-		require.NoError(t, os.WriteFile(file.dir, nil, 0o600))
-		file.start()
-		assert.Equal(t, exitData, file.awaitExit())
-		assert.Contains(t, file.log.String(), "\ndbdb: cannot use data directory "+file.dir+": ")
+func TestNodeExitsIfItsDataDirectoryIsAFile(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		n := m.newNode("node1")
+		require.NoError(t, os.WriteFile(n.dir, nil, 0o600))
+
+		n.start()
+
+		assert.Equal(t, exitData, n.awaitExit())
+		assert.Contains(t, n.log.String(), "\ndbdb: cannot use data directory "+n.dir+": ")
 	})
 }
 

@@ -9,7 +9,9 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// This file tests membership changes while the leader waits for its --stop-delay to end.
+// This file tests membership changes while the leader waits for its --stop-delay to end: the time for which a
+// node keeps serving after SIGTERM. Beyond the Raft paper, a leader rejects a change that would leave too few voters
+// up, and a voter that is stopping does not count as up.
 
 // withStoppingLeader runs a test on three voters whose leader, node1, has been told to stop but still serves.
 func withStoppingLeader(t *testing.T, test func(t *testing.T, m *machine, node1 *testNode)) {
@@ -33,8 +35,9 @@ func TestRemovalDoesNotCountOnAStoppingLeader(t *testing.T) {
 
 func TestJoinDoesNotCountOnAStoppingLeader(t *testing.T) {
 	withStoppingLeader(t, func(t *testing.T, m *machine, node1 *testNode) {
-		m.newNode("node4").start("--join",
-			node1.addr()).awaitLog("with node4, 3 of 4 voters would have to be up; stopping or not reachable: node1")
+		node4 := m.newNode("node4").start("--join", node1.addr())
+
+		node4.awaitLog("with node4, 3 of 4 voters would have to be up; stopping or not reachable: node1")
 		assert.Len(t, node1.status().Members, 3)
 	})
 }

@@ -22,6 +22,7 @@ import (
 )
 
 // This file tests dbdb export, and above all that it does not replace a good backup with a worse one.
+// A backup has one JSON line per key. Its last line, the marker, names the cluster and the log index of the backup.
 
 // The server is a fake, because a real node cannot be made to fail at a chosen line.
 func TestExportThatBreaksOffFails(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 )
 
 // This file tests which input dbdb import accepts, and how it reports bad input.
+// A backup has one JSON line per key. Its last line, the marker, names the cluster and the log index of the backup.
 
 func TestImportAddsAndOverwrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

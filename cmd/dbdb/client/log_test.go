@@ -410,7 +410,7 @@ func TestLogShowsAnEntryThatIsLaterOverwritten(t *testing.T) {
 		assert.Regexp(t, `\n\d+ +\d+ +- +set x=lost  <- conflict\n\d+ +- +\d+ +no-op  <- conflict\n`, diverged)
 
 		c.Heal()
-		time.Sleep(10 * time.Second)
+		time.Sleep(10 * time.Second) // Let the new leader reconnect and overwrite the conflicting entry.
 		healed := at(leader).ok("log", deposed.Dir, leader.Dir)
 		assert.Regexp(t, `\n\d+ +\d+ +\d+ +set x=kept\n`, healed)
 		assert.NotRegexp(t, "x=lost|conflict", healed)

@@ -106,7 +106,7 @@ func TestWatchExitsWhenItsTokenIsNarrowed(t *testing.T) {
 		state := stdout.String()
 
 		testkit.WriteFile(t, path, "app write:a/y\nroot\n")
-		time.Sleep(time.Second) // Wait until the node has reloaded the file.
+		time.Sleep(time.Second) // The node rereads the file every second.
 		n.exits(exitFailure, "get", token, "a/x")
 		n.ok("set", token, "a/y", "2")
 		assert.Equal(t, exitFailure, <-exited)

@@ -142,7 +142,7 @@ func TestStatusPrefersANodeWithAQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dbdbtest.NewVirtual(t, 3)
 		c.Partition(c.Nodes[1])
-		time.Sleep(3 * time.Second)
+		time.Sleep(3 * time.Second) // Let both sides notice the partition.
 		isolated := endpoint{t: t, addr: c.Nodes[1].Addr, cluster: c}
 
 		code, stdout, _ := isolated.run("status")
@@ -172,7 +172,7 @@ func TestStatusPrefersANodeThatCanConnectToItsLeader(t *testing.T) {
 		isBlocked.Store(true)
 		c.Nodes[1].Stop() // The restart closes node2's existing connections.
 		c.Nodes[1].Start()
-		time.Sleep(10 * time.Second)
+		time.Sleep(10 * time.Second) // Let node2 fail to reconnect, and the other nodes learn of the failure.
 		blocked := endpoint{t: t, addr: c.Nodes[1].Addr, cluster: c}
 
 		code, stdout, _ := blocked.run("status")
@@ -191,15 +191,17 @@ func TestStatusShowsNoFollowerAheadOfTheLeader(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		follower.ok("set", "x", "1")
 
-		var reply api.ClusterReply
-
 		stdout := follower.ok("status", "-o", "json")
+
+		var reply api.ClusterReply
 		require.NoError(t, json.Unmarshal([]byte(stdout), &reply))
 		require.Equal(t, "node1", reply.Leader)
 		assert.Equal(t, reply.Nodes[1].Status.LastIndex, reply.Nodes[0].Status.LastIndex)
 	})
 }
 
+// The timeline shows up to ten minutes in 30 columns, with ━ while a node leads. In a younger cluster it covers only
+// the recorded seconds, so the leader's line fills nearly all columns.
 func TestTimelineOfAYoungClusterIsFull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
