@@ -19,22 +19,25 @@ type Fingerprint struct {
 // A plain hash would let a reader of the log test guesses offline, and neither truncating it nor slowing it
 // down protects a token such as "admin". So the digest is keyed with the cluster key, which all nodes share and
 // clients lack. If key is nil, the digest omits the text of each token that is not known to be random.
-func (f *File) Fingerprint(key *rpc.Key) (p Fingerprint) {
-	var text []byte
-	for _, l := range f.current.Load().enabled() {
-		p.Tokens++
-		g := l.grant()
-		if key == nil && !rpc.IsSecret(g.token) {
-			g.token = ""
-			p.Omitted++
+// rpc.IsSecret recognizes the format of the random tokens that dbdb generates.
+func (f *File) Fingerprint(key *rpc.Key) Fingerprint {
+	var fingerprint Fingerprint
+	var canonical []byte // the file without its comments and formatting
+	for _, line := range f.current.Load().enabled() {
+		fingerprint.Tokens++
+		grant := line.grant() // the line's token and permissions
+		if key == nil && !rpc.IsSecret(grant.token) {
+			grant.token = ""
+			fingerprint.Omitted++
 		}
-		text = fmt.Appendf(text, "%q %q\n", g.token, g.scope)
+		canonical = fmt.Appendf(canonical, "%q %q\n", grant.token, grant.scope)
 	}
+
 	if key != nil {
-		p.Sum = key.MAC(text)
-		return p
+		fingerprint.Sum = key.MAC(canonical)
+		return fingerprint
 	}
-	sum := sha256.Sum256(text)
-	p.Sum = sum[:]
-	return p
+	sum := sha256.Sum256(canonical)
+	fingerprint.Sum = sum[:]
+	return fingerprint
 }
