@@ -22,6 +22,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// These tests check the test cluster itself: that its faults take effect and can be undone, and that its
+// options and clients work. Most run in a synctest bubble, where time is virtual.
+//
+// Each Node has an observer, which is an HTTP client that no partition affects. It sends each request to one
+// address, without retries or failover.
+
 // set writes value to the key x through n, and returns the HTTP status. It avoids the Go client, which gives
 // up on a node that is silent for 15 s, as a node at a breakpoint is.
 func (n *Node) set(value string) int {
@@ -47,7 +53,9 @@ func TestWriteWaitsAsLongAsRequestTimeoutAllows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := NewVirtual(t, 3, RequestTimeout(time.Hour))
 		c.Partition(c.Nodes[1])
-		time.AfterFunc(17*time.Second, c.Heal)
+		// The delay exceeds both the default RequestTimeout of 5 s and the Go client's limit of 15 s.
+		const delay = 17 * time.Second
+		time.AfterFunc(delay, c.Heal)
 
 		status := c.Nodes[1].set("23")
 		require.Equal(t, http.StatusOK, status)
@@ -73,6 +81,7 @@ func TestMinorityCatchesUpAfterHeal(t *testing.T) {
 		c.Partition(c.Nodes[:2]...)
 		status := c.Leader().set("majority")
 		require.Equal(t, http.StatusOK, status)
+		// A node without a quorum either rejects the write, or accepts it and times out.
 		status = c.Nodes[0].set("minority")
 		require.Contains(t, []int{http.StatusServiceUnavailable, http.StatusGatewayTimeout}, status)
 
@@ -107,7 +116,7 @@ func TestFrozenNodeCanBeRestarted(t *testing.T) {
 		require.Equal(t, http.StatusOK, status)
 
 		n.Freeze()
-		n.Start()
+		n.Start() // Start first stops the frozen node.
 		n.awaitValue("23")
 	})
 }
@@ -120,7 +129,7 @@ func TestClientThatIsCutOffLosesItsLeaseAndReturnsAfterHeal(t *testing.T) {
 		require.NoError(t, err)
 
 		c.CutOff(holder)
-		_, err = c.Client().Lock(t.Context(), "lock", options)
+		_, err = c.Client().Lock(t.Context(), "lock", options) // Lock waits until the holder's lease has expired.
 		require.NoError(t, err)
 		require.ErrorIs(t, context.Cause(lease.Context()), client.ErrLeaseExpired)
 
@@ -178,24 +187,31 @@ func TestConstructorsCanTellWhetherTheyAreInABubble(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { require.True(t, inBubble()) })
 }
 
+// Cluster.Leader must not return while nodes are still joining, because the cluster could not yet survive the
+// loss of its leader. A removed node is no voter either, but Leader must not mistake it for a joining node.
+// Leader fails the test if it waits in vain.
 func TestLeaderWaitsForJoiningNodesButNotRemovedOnes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := NewVirtualUnstarted(t, 3)
 		for _, n := range c.Nodes {
-			n.Start()
+			n.Start() // Start does not wait for the node to join.
 		}
-		old := c.Leader()
 
+		// The other two nodes can elect a successor only if this call has waited until they are voters.
+		old := c.Leader()
 		c.Partition(old)
-		require.NotEqual(t, old.Name, c.Leader().Name)
+		successor := c.Leader()
+		require.NotEqual(t, old.Name, successor.Name)
 
 		removal := client.Request{Method: "DELETE", Path: "/v1/members/" + old.Name}
 		resp, err := old.observer.Send(t.Context(), c.Leader().Addr, removal)
 		require.NoError(t, err)
 		require.Equal(t, http.StatusOK, resp.Status)
 
+		// The removed node becomes reachable again, and Leader must return although that node never votes.
 		c.Heal()
-		require.NotEqual(t, old.Name, c.Leader().Name)
+		leader := c.Leader()
+		require.NotEqual(t, old.Name, leader.Name)
 	})
 }
 

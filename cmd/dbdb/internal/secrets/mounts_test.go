@@ -74,7 +74,7 @@ func TestNodeWarnsOnceIfTheHostReplacesAMountedFile(t *testing.T) {
 				synctest.Wait()
 
 				mount(tc.after)
-				time.Sleep(3 * time.Second)
+				time.Sleep(3 * time.Second) // The node polls every second, so it has time to repeat a warning.
 
 				assert.Equal(t, tc.warnings, strings.Count(log.String(), `WARN msg="--token-file was replaced`))
 			})

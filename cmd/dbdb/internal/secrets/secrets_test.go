@@ -69,7 +69,7 @@ func TestDisabledTokensAreLoggedOnce(t *testing.T) {
 	var log strings.Builder
 
 	synctest.Test(t, func(t *testing.T) {
-		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second) // reload reads the file every second.
 		defer cancel()
 		reload(ctx, slog.New(slog.NewTextHandler(&log, nil)), files)
 	})

@@ -16,11 +16,22 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// These tests check when a node without data creates a cluster. The node polls its --peers, and each probe is
-// the result for one address. It decides after one poll without an obstacle, and creates the cluster after a
-// second.
+// These tests check when an empty node, which is a node without data, creates a cluster. Raft leaves that open,
+// and a mistake yields two clusters. The node therefore polls the addresses in its --peers, and gets one probe
+// from each query. An obstacle is any sign that a peer may have data, or may create a cluster first.
+//
+// Each poll leaves the node in one of five states:
+//
+//   - undecided: the poll found an obstacle. A node with --peers also starts in this state.
+//   - unlisted: the node is not in its own --peers, and so needs --bootstrap to create a cluster.
+//   - decided: the poll found no obstacle, and the node announces that it will create the cluster.
+//   - creating: a second poll in a row found no obstacle. This state is final.
+//   - joining: the poll found an existing cluster. This state is final.
+//
+// A node that may create a cluster announces itself with an api.Founder. Its field Sees has the IDs of the
+// nodes whose announcements that node has seen, and its own ID.
 
-// afterPeersTimeout tells evaluate that the node has already waited for PeersTimeout.
+// afterPeersTimeout tells evaluate that the node has already waited Config.PeersTimeout for unreachable peers.
 const afterPeersTimeout = true
 
 // emptyPeer is the probe of a node without data. The announcement is nil if that node may not create a cluster.
@@ -33,38 +44,70 @@ func memberPeer(addr, clusterID string) probe {
 	return probe{addr: addr, MembersReply: api.MembersReply{Cluster: clusterID}}
 }
 
-// The node under test is node2, with --bootstrap. It is listed if it finds itself in its --peers.
-func TestEmptyNodeCreatesClusterOnlyWithoutObstacles(t *testing.T) {
+// The node under test is node2, with --bootstrap. Each case evaluates a single poll, once with only the peer in
+// --peers, and once with node2 listed there too.
+func TestWhichPeersPreventCreatingACluster(t *testing.T) {
 	self := emptyPeer("self:1", &api.Founder{ID: "node2.a"})
-	creates := func(peers ...probe) bool {
+	prevents := func(poll ...probe) bool {
 		b := newBootstrapper(Config{Bootstrap: true}, "node2.a")
-		members, obstacle := b.evaluate(peers, afterPeersTimeout)
-		return members == nil && obstacle == ""
+		membersToJoin, obstacle := b.evaluate(poll, afterPeersTimeout)
+		return membersToJoin != nil || obstacle != ""
 	}
-	type outcome struct{ ifListed, ifUnlisted bool }
-	always := outcome{ifListed: true, ifUnlisted: true}
+	type outcome struct{ ifListed, ifNotListed bool }
+	always := outcome{ifListed: true, ifNotListed: true}
 	never := outcome{}
-	for name, tc := range map[string]struct {
-		peer    probe
-		creates outcome
+	for reason, tc := range map[string]struct {
+		peer     probe
+		prevents outcome
 	}{
-		"empty":                   {emptyPeer("", nil), always},
-		"unreachable":             {probe{err: io.EOF}, outcome{ifUnlisted: true}},
-		"refuses to respond":      {probe{err: noAccess("peer:1", "wrong token")}, never},
-		"starting":                {probe{}, never},
-		"member":                  {memberPeer("", "3f2a"), never},
-		"lower ID":                {emptyPeer("", &api.Founder{ID: "node1.a"}), never},
-		"higher ID":               {emptyPeer("", &api.Founder{ID: "node3.a", Sees: "node3.a node2.a"}), always},
-		"does not poll this node": {emptyPeer("", &api.Founder{ID: "node3.a", Sees: "node3.a"}), never},
-		"has decided":             {emptyPeer("", &api.Founder{ID: "node3.a", Decided: true}), never},
-		"alias of this node":      {emptyPeer("alias:1", self.Founder), always},
+		"an empty peer without an announcement creates no cluster": {
+			peer:     emptyPeer("", nil),
+			prevents: never,
+		},
+		"an unreachable peer may have data, but --bootstrap lets a node that is not listed stop waiting": {
+			peer:     probe{err: io.EOF},
+			prevents: outcome{ifListed: true},
+		},
+		"a peer that denies access is running, and may have data": {
+			peer:     probe{err: noAccess("peer:1", "wrong token")},
+			prevents: always,
+		},
+		"a peer that sends no list of members is starting, and may have data": {
+			peer:     probe{},
+			prevents: always,
+		},
+		"a member has a cluster that node2 must join": {
+			peer:     memberPeer("", "3f2a"),
+			prevents: always,
+		},
+		"a peer with a lower ID goes first": {
+			peer:     emptyPeer("", &api.Founder{ID: "node1.a"}),
+			prevents: always,
+		},
+		"a peer with a higher ID that sees node2 lets node2 go first": {
+			peer:     emptyPeer("", &api.Founder{ID: "node3.a", Sees: "node3.a node2.a"}),
+			prevents: never,
+		},
+		"a peer that does not see node2 would not notice node2's cluster": {
+			peer:     emptyPeer("", &api.Founder{ID: "node3.a", Sees: "node3.a"}),
+			prevents: always,
+		},
+		"a peer that has decided goes first, despite its higher ID": {
+			peer:     emptyPeer("", &api.Founder{ID: "node3.a", Decided: true}),
+			prevents: always,
+		},
+		"--bootstrap tolerates a second address of node2 itself": {
+			peer:     emptyPeer("alias:1", self.Founder),
+			prevents: never,
+		},
 	} {
-		got := outcome{ifListed: creates(self, tc.peer), ifUnlisted: creates(tc.peer)}
+		got := outcome{ifListed: prevents(self, tc.peer), ifNotListed: prevents(tc.peer)}
 
-		assert.Equal(t, tc.creates, got, name)
+		assert.Equal(t, tc.prevents, got, reason)
 	}
 }
 
+// If two addresses lead to the same node, one address was probably meant for another node, which may have data.
 func TestAliasIsAnObstacleWithoutTheBootstrapFlag(t *testing.T) {
 	b := newBootstrapper(Config{}, "node2.a")
 	self := &api.Founder{ID: "node2.a"}
@@ -77,15 +120,16 @@ func TestAliasIsAnObstacleWithoutTheBootstrapFlag(t *testing.T) {
 
 // Without a poll after the announcement, two nodes that decide at the same time could miss each other's decision.
 func TestEmptyNodePollsAgainAfterAnnouncingItsDecision(t *testing.T) {
-	var s *server
-	var announced atomic.Bool // whether the decision was visible during the latest poll
-	// The negative timeout has already passed, so the node does not wait for its unreachable peer.
-	cfg := Config{Bootstrap: true, PeersTimeout: -1, Peers: []string{"node2:1"}}
-	cfg.Dial = func(context.Context, string) (net.Conn, error) {
-		announced.Store(s.backend.newcomer.Load().founder.Decided)
+	const alreadyExpired = -1 // The node does not wait for its unreachable peer. Zero would select the default.
+	cfg := Config{Bootstrap: true, PeersTimeout: alreadyExpired, Peers: []string{"node2:1"}}
+	s := unstarted(cfg.withDefaults())
+	// Every poll dials the peer, so Dial can record what the node announces during its latest poll.
+	var announced atomic.Bool
+	s.cfg.Dial = func(context.Context, string) (net.Conn, error) {
+		announcement := s.backend.newcomer.Load().founder
+		announced.Store(announcement.Decided)
 		return nil, syscall.ECONNREFUSED
 	}
-	s = unstarted(cfg.withDefaults())
 
 	members, err := s.discover(t.Context(), newBootstrapper(s.cfg, "node1.a"))
 
@@ -104,37 +148,58 @@ func TestEmptyNodeJoinsNeitherOfTwoClusters(t *testing.T) {
 	assert.Equal(t, "split brain: node1:1 and node2:1 belong to different clusters", obstacle)
 }
 
+// The node under test is node1, without --bootstrap. Each case applies one poll to each state that is not final.
 func TestBootstrapTransitions(t *testing.T) {
+	const otherAddr = "other:1"
 	self := emptyPeer("self:1", &api.Founder{ID: "node1.a"})
-	other := emptyPeer("other:1", &api.Founder{ID: "node2.a"})
+	node2 := emptyPeer(otherAddr, &api.Founder{ID: "node2.a"})
+	node3AtSameAddr := emptyPeer(otherAddr, &api.Founder{ID: "node3.a"})
+	unreachable := probe{err: io.EOF}
+
 	type transitions map[bootstrapState]bootstrapState // from the state before the poll to the state after it
+	allTo := func(next bootstrapState) transitions {
+		return transitions{stateUndecided: next, stateUnlisted: next, stateDecided: next}
+	}
+	// Some obstacles end the evaluation before the node looks for itself, so an unlisted node stays unlisted.
+	withdrawDecision := transitions{
+		stateUndecided: stateUndecided,
+		stateUnlisted:  stateUnlisted,
+		stateDecided:   stateUndecided,
+	}
+
 	for name, tc := range map[string]struct {
 		poll []probe
 		want transitions
 	}{
+		// node1 is listed and has the lowest ID, so it takes one step toward creating the cluster.
 		"no obstacle": {
-			poll: []probe{self, other},
+			poll: []probe{self, node2},
 			want: transitions{stateUndecided: stateDecided, stateUnlisted: stateDecided, stateDecided: stateCreating},
 		},
-		"silent peer": {
-			poll: []probe{other, {err: io.EOF}},
-			want: transitions{stateUndecided: stateUndecided, stateUnlisted: stateUndecided, stateDecided: stateUndecided},
+		// The unreachable address may hide data. It may also be node1's own, so node1 does not count as unlisted.
+		"unreachable peer": {
+			poll: []probe{node2, unreachable},
+			want: allTo(stateUndecided),
 		},
-		"only others": {
-			poll: []probe{other},
-			want: transitions{stateUndecided: stateUnlisted, stateUnlisted: stateUnlisted, stateDecided: stateUnlisted},
+		// Every address has responded, and none leads to node1.
+		"only other nodes": {
+			poll: []probe{node2},
+			want: allTo(stateUnlisted),
 		},
+		// An existing cluster overrides even a decision.
 		"one cluster": {
 			poll: []probe{memberPeer("", "3f2a")},
-			want: transitions{stateUndecided: stateJoining, stateUnlisted: stateJoining, stateDecided: stateJoining},
+			want: allTo(stateJoining),
 		},
+		// node1 cannot tell which cluster to join.
 		"two clusters": {
 			poll: []probe{memberPeer("", "3f2a"), memberPeer("", "77b0")},
-			want: transitions{stateUndecided: stateUndecided, stateUnlisted: stateUnlisted, stateDecided: stateUndecided},
+			want: withdrawDecision,
 		},
+		// An address that responds as two nodes is a load balancer, which may hide another node with data.
 		"load balancer": {
-			poll: []probe{other, emptyPeer("other:1", &api.Founder{ID: "node3.a"})},
-			want: transitions{stateUndecided: stateUndecided, stateUnlisted: stateUnlisted, stateDecided: stateUndecided},
+			poll: []probe{node2, node3AtSameAddr},
+			want: withdrawDecision,
 		},
 	} {
 		for from, to := range tc.want {
@@ -148,8 +213,11 @@ func TestBootstrapTransitions(t *testing.T) {
 	}
 }
 
-// A node calls yieldTo when the leader of its former cluster contacts it.
+// A node that loses its data and restarts with --bootstrap may create a second cluster. It calls yieldTo when
+// the leader of its former cluster contacts it. The node stops serving only if it is still alone, so that a
+// forgotten leader cannot halt a healthy cluster.
 func TestYieldToHaltsOnlySingleNodeCluster(t *testing.T) {
+	const formerCluster, formerLeader = "3f2a0000", "node2.b"
 	for _, tc := range []struct {
 		members    int
 		wantHalted bool
@@ -160,7 +228,7 @@ func TestYieldToHaltsOnlySingleNodeCluster(t *testing.T) {
 		s := &server{log: slog.New(slog.DiscardHandler), backend: newBackend(Config{})}
 		ours := raft.Configuration{Members: make([]raft.Member, tc.members)}
 
-		s.yieldTo("3f2a0000", "node2.b", ours)
+		s.yieldTo(formerCluster, formerLeader, ours)
 
 		assert.Equal(t, tc.wantHalted, s.backend.halted.Load(), "with %d members", tc.members)
 	}

@@ -27,7 +27,9 @@ import (
 )
 
 // These tests cover a new cluster while it is forming. Its founder, node1, has created it, but must reject
-// writes until a majority of the nodes in --peers are voters.
+// writes until a majority of the nodes in --peers are voters. Otherwise, only a minority would store a write.
+// Until enough nodes have joined, the founder withholds its log, so that none of these learners can lead. It
+// records the unfinished formation in the file forming.json.
 
 // formingCluster has nodes that find each other, but cannot reach any Raft port until they are admitted.
 type formingCluster struct {

@@ -11,6 +11,9 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
+// A long --election-timeout delays the replacement of a leader, but must not delay the first election after a
+// restart.
+//
 // The node with the shorter log starts first, and fails several pre-votes before the other node starts.
 func TestRestartedClusterElectsALeaderWhateverTheElectionTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

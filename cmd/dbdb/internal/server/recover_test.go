@@ -16,6 +16,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// Recovery makes one survivor the only voter of a new cluster, after the old cluster has lost its majority.
+// Clients use log indexes as fencing tokens, so the new cluster must not reuse any. It jumps to clockIndex, the
+// Unix time in microseconds. --advance-index makes the same jump when a node creates an empty cluster.
+
 func TestNextIndexWithClockBehind(t *testing.T) {
 	r := recovery{RecoverConfig: RecoverConfig{Out: io.Discard}}
 	last := 2 * clockIndex() // An earlier recovery took its index from a clock that was far ahead.

@@ -48,7 +48,7 @@ func TestHungDiskIsReportedAsStalledCommits(t *testing.T) {
 		c.requireResponse(n, "GET", "/metrics", http.StatusOK, "\ndbdb_commit_stall_seconds 0\n")
 
 		disk.hung.Store(true)
-		c.requireResponse(n, "PUT", "/v1/kv/x", http.StatusGatewayTimeout, "") // The write times out after 5 s.
+		c.requireResponse(n, "PUT", "/v1/kv/x", http.StatusGatewayTimeout, "") // The default RequestTimeout is 5 s.
 		time.Sleep(1500 * time.Millisecond)
 		c.requireResponse(n, "GET", "/readyz", http.StatusServiceUnavailable,
 			"[-]commits failed: commits have been stalled for at least 5s")

@@ -73,8 +73,8 @@ func TestNodeThatTheLeaderCannotReachIsNotReportedHealthy(t *testing.T) {
 }
 
 // A firewall blocks new connections to the leader, node1, but spares open connections. It does no harm until
-// node2 restarts, as in a rolling upgrade. From then on, the report must never say that another node may
-// fail.
+// node2 restarts, as in a rolling upgrade. While the firewall stays, the report must not say that another node
+// may fail.
 func TestNoNodeMayFailAfterARestartedNodeCannotConnectToTheLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const node1Host = "127.77.0.1" // on the simulated network

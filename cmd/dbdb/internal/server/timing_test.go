@@ -120,7 +120,8 @@ func TestNodeWithoutMembersSaysThatItsLogIsEmpty(t *testing.T) {
 	assert.Contains(t, reason, "log is empty")
 }
 
-// The node may have been removed before it learned of any member.
+// A node with an empty log knows no member that could tell it of its removal. After a restart, it therefore
+// asks to join again, unless a leader contacts it within contactTimeout.
 func TestRestartWithEmptyLogRejoinsAfterContactTimeout(t *testing.T) {
 	cfg := Config{Join: []string{"node2:8221"}, JoinTimeout: time.Second}
 	cfg.Dial = func(context.Context, string) (net.Conn, error) { return nil, syscall.ECONNREFUSED }

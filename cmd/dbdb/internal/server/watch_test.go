@@ -17,6 +17,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// A watch streams the changes under a key prefix. A progress marker is a line of that stream which says that
+// the client has received every change up to a log index.
+
 // watchQuietPrefix watches a prefix whose keys never change. It reads the first progress marker, and returns
 // the rest of the stream.
 func (c testCluster) watchQuietPrefix(n *dbdbtest.Node) *bufio.Reader {

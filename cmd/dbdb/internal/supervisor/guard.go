@@ -152,8 +152,8 @@ func (g *guard) forward(r request) {
 	case syscall.SIGTERM:
 		g.signal(g.processes(), r.Signal)
 	case syscall.SIGINT, syscall.SIGQUIT:
-		// The terminal has already signaled its foreground group, but not programs with their own group, such as
-		// timeout(1).
+		// If the holder is in the foreground, assume that the terminal has signaled the holder's group. The
+		// terminal misses programs with their own group, such as timeout(1).
 		skip := func(pid int) bool { return !inSession(pid) || r.Foreground && groupOf(pid) == g.holderGroup }
 		g.signal(slices.DeleteFunc(g.processes(), skip), r.Signal)
 	default: // Any other signal usually requests a reload, and is meant for the command alone.

@@ -10,6 +10,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// These tests check what a node logs about its token file: warnings about likely mistakes, and a fingerprint
+// with which operators compare nodes. A scoped token is followed by permissions, such as "read:a/". A full
+// token has no such list, and may do everything.
+
 // These tokens look random enough to cause no warning.
 const root, app = "4f1c9a7e4f1c9a7e", "7c41d07c41d07c41"
 
@@ -85,6 +89,7 @@ func fingerprintOf(t *testing.T, text string, key *rpc.Key) Fingerprint {
 	return f.Fingerprint(key)
 }
 
+// A reader of the log must not be able to hash a guessed token and compare the result with the fingerprint.
 func TestFingerprintCannotConfirmAGuess(t *testing.T) {
 	admin := fingerprintOf(t, "admin", nil)
 	hunter2 := fingerprintOf(t, "hunter2", nil)

@@ -159,8 +159,8 @@ func TestHalfWrittenFileDoesNotWidenAScopedToken(t *testing.T) {
 	}
 }
 
-// A last line is not mistaken for a truncated line if it is unchanged, drops a whole permission, or ends in a
-// newline.
+// A last line is not mistaken for a truncated line if it is unchanged, drops one of several permissions, or
+// ends in a newline.
 func TestReloadAcceptsShortenedLinesThatAreComplete(t *testing.T) {
 	const before = "secret read:config/ write:team-a/\nsec"
 	for after, scope := range map[string]string{
