@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -17,16 +16,19 @@ import (
 )
 
 // This file tests which calls need a permit to be in flight, and what a call does while all permits are taken.
+//
+// A permit is one unit of the client's limit on concurrent calls. Writes, reads and Lock calls have separate permits.
+// Renewals, registrations and watches need none, so that a burst of other calls cannot hold them up.
 
 // maxCalls is the default number of permits for each kind of call.
 const maxCalls = 128
 
 // saturated returns a client whose write permits are all held by requests that hang for d. The client abandons a silent
-// request after 15 s, so d must not be longer. The client's RetryTimeout is 5 s.
+// request after 15 s, so d must not be longer. The client's RetryTimeout is 5 s. A Get of the key "slow" hangs too.
 func saturated(t *testing.T, node endpoint, d time.Duration) *client.Client {
 	cfg := client.Config{FixedEndpoints: true, RetryTimeout: 5 * time.Second}
 	c := open(cfg, proxy(t, node, func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-		if strings.HasSuffix(r.URL.Path, "/slow") {
+		if r.URL.Path == "/slow" || r.URL.Query().Get("key") == "slow" {
 			<-r.Context().Done()
 			return
 		}
@@ -36,7 +38,7 @@ func saturated(t *testing.T, node endpoint, d time.Duration) *client.Client {
 	for range maxCalls {
 		go func() { _, _ = c.Do(ctx, client.Request{Method: http.MethodPost, Path: "/slow"}) }()
 	}
-	time.Sleep(10 * latency)
+	time.Sleep(10 * latency) // Each of these writes first makes a read, and only then takes its write permit.
 	return c
 }
 
@@ -92,7 +94,7 @@ func TestWriteWithoutAPermitFailsDefinitely(t *testing.T) {
 }
 
 // A permit becomes free about 200 ms before the deadline. A write that began so late would risk being cut off with an
-// unknown outcome.
+// unknown outcome, so a call accepts no permit in the last quarter of its time, or the last second if that is shorter.
 func TestWaitingWriteDoesNotBeginJustBeforeItsDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := saturated(t, newNode(t), 2*time.Second)
@@ -104,6 +106,7 @@ func TestWaitingWriteDoesNotBeginJustBeforeItsDeadline(t *testing.T) {
 	})
 }
 
+// A permit becomes free with about a third of the write's time left.
 func TestWaitingWriteBeginsWhileItHasTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := saturated(t, newNode(t), 2*time.Second)
