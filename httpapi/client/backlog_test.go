@@ -9,6 +9,9 @@ import (
 )
 
 // This file tests how a watch merges the batches and errors that wait for a slow consumer.
+//
+// A delivery is one batch or one error. A reset is a batch that lists the whole state. It replaces the batch before it,
+// but must not absorb later changes, which could add deletions or repeat keys.
 
 func setOf(key, value string) []Event { return []Event{{Entry: Entry{Key: key, Value: value}}} }
 

@@ -24,6 +24,9 @@ import (
 )
 
 // This file tests the client's configuration, its basic calls, and its discovery of the cluster's members.
+//
+// In discovery, the client asks its nodes for the members at the start and every 10 s. It adds a member's address to
+// its endpoints only after the node there has reported the same cluster.
 
 func TestFailedPreconditionNamesItsKeyAndAppliesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -144,6 +147,7 @@ func TestTokenFileIsReadAgain(t *testing.T) {
 			sent.Store(new(r.Header.Get("Authorization")))
 			node.ServeHTTP(w, r)
 		})
+		// The client must skip the byte order mark and the comments, and use the first token.
 		path := testkit.TempFile(t, "token", "\ufeff# shop\r\nold # first\r\nother\r\n")
 		c := open(client.Config{FixedEndpoints: true, TokenFile: path}, recording)
 
@@ -152,7 +156,7 @@ func TestTokenFileIsReadAgain(t *testing.T) {
 			{file: "new", wantToken: "new"},
 		} {
 			testkit.WriteFile(t, path, step.file)
-			time.Sleep(time.Second)
+			time.Sleep(time.Second) // The client reads the file at most once per second.
 			set(t, c, "x", "1")
 
 			assert.Equal(t, "Bearer "+step.wantToken, *sent.Load())
@@ -229,6 +233,7 @@ func TestCloseEndsEverything(t *testing.T) {
 		lease, err := c.Lock(t.Context(), "x", client.LockOptions{})
 		require.NoError(t, err)
 
+		// Close the client at the first batch. The watch then yields a last error, and ends the loop.
 		for _, err = range c.Watch(t.Context(), "") {
 			c.Close()
 		}

@@ -135,6 +135,8 @@ func TestLeaseWorksThroughAProxyThatClosesEachConnection(t *testing.T) {
 	})
 }
 
+// A retry opens a new connection, so that a load balancer can choose another node. But handshakes add to a busy node's
+// load, so the client replaces its connections to an address at most every 500 ms.
 func TestRetriesAtABusyNodeOpenFewConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const callers = 50

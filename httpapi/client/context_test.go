@@ -64,6 +64,8 @@ func TestCanceledCallWithoutEffectBlamesNoNode(t *testing.T) {
 	})
 }
 
+// A missed deadline makes the client try another node first, or a caller with short deadlines would never leave a
+// frozen node. The other ways in which a caller ends a call say nothing about the node.
 func TestOnlyAMissedDeadlineCountsAgainstANode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newNode(t)

@@ -15,6 +15,9 @@ import (
 )
 
 // This file tests how the default dialer chooses among a host name's IP addresses. DNS and the sockets are fakes.
+//
+// The first connection follows the resolver's order, and later connections take the addresses in turn. If an address
+// fails, or is silent for 300 ms, the dialer also tries the next address.
 
 // dialFourTimes dials a name with three IP addresses four times, and returns the addresses reached. The address
 // refusing, if any, refuses connections. Each DNS response reverses the order of the previous response.

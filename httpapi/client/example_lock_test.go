@@ -8,6 +8,8 @@ import (
 	"dbdb/httpapi/client"
 )
 
+// withLock runs job while it holds the lock "reindex". The job gets a context that ends before the lock can expire, and
+// a fencing token, which is the log index at which the lock's key was created.
 func withLock(ctx context.Context, c *client.Client, job func(context.Context, uint64) error) error {
 	lease, err := c.Lock(ctx, "reindex", client.LockOptions{})
 	if err != nil {

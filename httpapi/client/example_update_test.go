@@ -10,6 +10,8 @@ import (
 	"dbdb/httpapi/client"
 )
 
+// transfer moves an amount between two accounts. If another client changes either account before the commit, Update
+// runs the function again. If the function returns an error, Update writes nothing.
 func transfer(ctx context.Context, c *client.Client, from, to string, amount int) error {
 	return c.Update(ctx, func(tx *client.Tx) error {
 		return errors.Join(add(tx, from, -amount), add(tx, to, amount))
@@ -40,8 +42,11 @@ func ExampleClient_Update() {
 	if _, err := c.Txn(ctx, client.Set("accounts/a", "100"), client.Set("accounts/b", "0")); err != nil {
 		log.Fatal(err)
 	}
+
+	// The second transfer would overdraw accounts/a.
 	fmt.Println(transfer(ctx, c, "accounts/a", "accounts/b", 70))
 	fmt.Println(transfer(ctx, c, "accounts/a", "accounts/b", 70))
+
 	accounts, err := c.List(ctx, "accounts/")
 	if err != nil {
 		log.Fatal(err)

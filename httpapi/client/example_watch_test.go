@@ -9,6 +9,8 @@ import (
 	"dbdb/httpapi/client"
 )
 
+// cacheConfig publishes a copy of the keys under "config/" at the start and after each batch of changes, until ctx
+// ends. A batch with Reset replaces the whole state. Any other batch without events only confirms the state.
 func cacheConfig(ctx context.Context, c *client.Client, publish func(map[string]string)) {
 	config := map[string]string{}
 	for batch, err := range c.Watch(ctx, "config/") {

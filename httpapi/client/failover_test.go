@@ -24,6 +24,9 @@ import (
 //
 // The cluster deduplicates a write by its idempotency key. A write also carries a position, which is a recent log
 // index. The cluster rejects the position as stale if it has forgotten any result since that index.
+//
+// A retry follows a failed attempt. A hedge is an extra attempt that starts after 500 ms without a response. Once an
+// attempt may have taken effect, the write's outcome is unknown until some attempt brings its result.
 
 func TestWriteWhoseResponseIsLostGetsItsResult(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -292,6 +295,7 @@ func TestContextEndsAWriteThatWasNeverSent(t *testing.T) {
 
 // This test uses real ports, so that the error is that of the default dialer.
 func TestWrongEndpointsFailWithoutRetries(t *testing.T) {
+	// A client that has never reached a node tries each endpoint only once, because the endpoints are probably wrong.
 	nodes := dbdbtest.NewUnstarted(t, 2).Nodes
 	c, err := client.New(client.Config{Endpoints: []string{nodes[0].Addr, nodes[1].URL}, RetryTimeout: time.Hour})
 	require.NoError(t, err)

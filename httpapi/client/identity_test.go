@@ -321,7 +321,7 @@ func TestLeaseDoesNotRenewItsTwinInANewCluster(t *testing.T) {
 			t.Error("a renewal has reached the new cluster")
 		}))
 
-		time.Sleep(2 * time.Second)
+		time.Sleep(2 * time.Second) // A renewal is due every second.
 
 		assert.Equal(t, client.ErrLeaseLost, context.Cause(old.Context()))
 	})

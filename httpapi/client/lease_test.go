@@ -17,6 +17,9 @@ import (
 )
 
 // This file tests a held lock: how renewals extend its lease, and when and why the lease's context ends.
+//
+// The default TTL is 10 s. The client renews a lease ten times per TTL, and at least once per second. A lease is lost
+// if its key is deleted or overwritten. It expires if no renewal succeeds for 90% of the TTL.
 
 // onRenewals applies faults to renewals, round-robin.
 func onRenewals(faults ...fault) fault {
@@ -182,6 +185,7 @@ func TestReleaseEndsTheLeaseBeforeItDeletesTheKey(t *testing.T) {
 	})
 }
 
+// The grant, which is the response to the write that creates the key, uses up a third of the TTL on its way.
 func TestSlowGrantIsRenewedBeforeLockReturns(t *testing.T) {
 	const ttl = 10 * time.Second
 	synctest.Test(t, func(t *testing.T) {

@@ -25,6 +25,9 @@ import (
 // permits. A distant client may add spare permits, but a client whose link is merely saturated must not.
 //
 // Each request in flight needs a connection, so the tests count connections to see how many requests overlapped.
+//
+// A client is distant if even its shortest calls take 25 ms. It accepts a longer round trip as its new distance only
+// after 2 s of slower calls. A call hedges, or starts a second attempt, after 500 ms without a response.
 
 // spareCalls is the number of spare permits, which a client's limiters share.
 const spareCalls = 384
@@ -400,6 +403,7 @@ func TestBrieflySlowClientGetsNoSparePermits(t *testing.T) {
 	})
 }
 
+// A few large requests can saturate a link, so a request of more than 16 KiB never takes a spare permit.
 func TestLargeWritesGetNoSparePermits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 30*time.Millisecond)

@@ -8,6 +8,11 @@ import (
 
 // Each case lists what a probe found at the configured addresses, and the cluster that the client must use afterward. A
 // recovered cluster shares a member ID with the client's own cluster, while a stranger shares none.
+//
+// The client moves to another cluster only if that cluster is ready, and one of these conditions holds:
+//   - No address leads to the client's own cluster anymore.
+//   - Most addresses lead only to the other cluster.
+//   - The other cluster was recovered from the client's own, which is no longer ready.
 func TestProbeChoosesTheCluster(t *testing.T) {
 	ownMembers := []string{"node1.a", "node2.b", "node3.c"}
 	own := func(node string) probeResult {

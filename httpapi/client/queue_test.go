@@ -19,6 +19,9 @@ import (
 )
 
 // This file tests how Lock waits for another holder: in the leader's queue, or with a watch if the cluster is too old.
+//
+// The leader gives one waiter at a time its turn to create the lock's key, in the order of arrival. A waiter learns of
+// its turn through a long poll, which is a request that the node holds open.
 
 // startWaiter returns once a new goroutine in the group all has joined the lock's queue. When that waiter gets the
 // lock, it sends its ID to turns and releases the lock.
@@ -123,7 +126,7 @@ func TestInvalidLockOptionsFailWithoutWaiting(t *testing.T) {
 		lock(t, c, client.LockOptions{})
 
 		for _, o := range []client.LockOptions{
-			{TTL: 1500 * time.Millisecond},
+			{TTL: 1500 * time.Millisecond}, // A TTL must be whole seconds.
 			{TTL: -time.Second},
 			{TTL: (kvstore.MaxTTL + 1) * time.Second},
 			{Value: strings.Repeat("v", kvstore.MaxValueBytes+1)},
@@ -132,16 +135,25 @@ func TestInvalidLockOptionsFailWithoutWaiting(t *testing.T) {
 			_, err := c.Lock(t.Context(), lockKey, o)
 			assert.ErrorIs(t, err, client.ErrRejected, o.TTL)
 		}
+	})
+}
 
+func TestLargestTTLAndValueAreValidForALock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(newNode(t))
 		largestValid := client.LockOptions{
 			TTL:   kvstore.MaxTTL * time.Second,
 			Value: strings.Repeat("v", kvstore.MaxValueBytes),
 		}
+
 		_, err := c.Lock(t.Context(), "longest", largestValid)
+
 		assert.NoError(t, err)
 	})
 }
 
+// The node creates the lock's key, but its response, the grant, arrives after the deadline. Lock waits up to 500 ms
+// more for such a response, so that it can delete the key instead of leaving it to expire.
 func TestGrantThatRacesWithCancellationIsReleased(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dialThrough(t, onWrites(delayResponse(100*time.Millisecond), pass))

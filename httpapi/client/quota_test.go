@@ -13,6 +13,9 @@ import (
 
 // This file tests writes that exceed the storage quota. onWrites applies its faults to a write's attempts in order, and
 // repeats the last fault.
+//
+// A quota rejection normally ends the call with ErrRejected, which promises that the write had no effect. If an earlier
+// attempt may have been applied, the client cannot make that promise, and keeps retrying.
 
 var overQuota = respond(507, "quota_exceeded")
 

@@ -15,6 +15,9 @@ import (
 )
 
 // This file tests how Register keeps a key in the store, and what it reports to OnChange.
+//
+// A registration is listed while its own key exists. Unlike a lease, it outlasts an outage, and creates its key again
+// if the key is gone. It recognizes its key by the log index of the key's creation, and not by the value.
 
 // instance is a running call of Register.
 type instance struct {

@@ -17,6 +17,9 @@ import (
 )
 
 // This file tests that a watch yields every change once, in whole transactions, even if its stream breaks.
+//
+// A watch yields batches. The first batch is a reset, which lists the whole state. The client discards a batch that
+// arrives incomplete, and resumes after the last complete batch.
 
 // watch watches all keys. The returned function waits for the next batch that is not a keep-alive.
 func watch(t *testing.T, c *client.Client) func() client.Batch {
