@@ -52,7 +52,9 @@ func TestGrowthOfARetryIsZero(t *testing.T) {
 	s := New()
 	id := openSession(t, s)
 	setX := []Operation{setOp("x", "")}
-	// With a window of 1, the second write with an idempotency key evicts the result of the first.
+	// Window is how many results of writes with an idempotency key the store keeps, so the second such write evicts
+	// the result of the first. Position is an index from before the write's first attempt. The store skips a write if
+	// it has evicted any result since that index, because the write may be a retry.
 	evicted := Idempotency{ID: RequestID{1}, Window: 1, Position: s.applied, HasPosition: true}
 	stored := Idempotency{ID: RequestID{2}, Window: 1}
 	writes := []struct {
@@ -75,6 +77,8 @@ func TestGrowthOfARetryIsZero(t *testing.T) {
 		assert.Zero(t, growth, "retry of the %s", write.name)
 	}
 
+	// A session numbers its requests separately in each of its slots, and these requests use slot 0. A request is a
+	// retry only if the slot has already reached its Seq.
 	nextRequest := encodeCommand(t, Command{Session: id, Seq: 2, Operations: setX})
 	growth := s.Growth(nextRequest)
 	assert.Positive(t, growth.Added, "the next request in the slot is not a retry")

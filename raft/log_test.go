@@ -44,7 +44,9 @@ func TestLogLookupsStopAtBase(t *testing.T) {
 	require.False(t, l.matches(last.Index+1, last.Term))
 	require.Panics(t, func() { l.term(base - 1) })
 
-	// A search by term does not look into the discarded entries.
+	// A search by term does not look into the discarded entries. baseTerm began at or before the base, but
+	// firstOfTerm returns the first remaining entry. No remaining entry has a lower term, so the second search
+	// ends at the base.
 	require.Equal(t, first.Index, l.firstOfTerm(first.Index))
 	require.Equal(t, base, l.lastIndexWithTermUpTo(baseTerm-1, last.Index))
 }
@@ -57,10 +59,12 @@ func TestTruncationKeepsEntriesInFlight(t *testing.T) {
 	l.truncate(3)
 	l.append(Entry{Index: 3, Term: 2}, Entry{Index: 4, Term: 2})
 
+	// Entries 2 to 4 of the message keep term 1, although entries 3 and 4 of the log now have term 2.
 	require.Equal(t, []Term{1, 1, 1}, termsOfEntries(inFlight))
 }
 
-func TestTruncationIsSavedOnlyForSubmittedEntries(t *testing.T) {
+// A Save is a batch of changes for the disk. It needs to delete only entries that an earlier Save has written.
+func TestTruncationIsSavedOnlyForEntriesOnTheDisk(t *testing.T) {
 	// Entries 1 and 2 are on the disk. Entries 3 and 4 are only in memory.
 	l := newLog(Snapshot{}, entriesOfTerm1(2))
 	l.append(Entry{Index: 3, Term: 1}, Entry{Index: 4, Term: 1})
@@ -148,6 +152,7 @@ func TestLogEntriesOmitsWhatLogLacks(t *testing.T) {
 	entries = s.LogEntries(0, beyondEnd)
 	require.Empty(t, entries)
 
+	// A range that ends before it begins is empty too, and must not cause a panic.
 	reversedRange := s.LogEntries(2, 1)
 	require.Empty(t, reversedRange)
 }

@@ -19,6 +19,11 @@ import (
 //   - campaign makes the server a candidate in the next term.
 //   - elect makes the server the leader of the next term. A new leader appends a no-op entry.
 //   - acceptAppendsAs makes a follower accept every AppendEntries that the server has sent to it.
+//   - leaderPipeliningToN2 returns the leader of term 2 among three voters. n2 has stored the whole log, entries
+//     1 and 2, so the leader sends it new entries without waiting for replies. n3 has never replied.
+//
+// In the course (make learn), a student rewrites methods of this package. testkit.SkipIfExercise skips a test that
+// relies on details of the shipped method while the student's method replaces it.
 
 // --- State ---
 
@@ -69,6 +74,7 @@ func TestFirstIndexIsOne(t *testing.T) {
 	s.HandleAppendEntries(appendEntries{term: 4, entryTerms: []Term{4}}.args())
 
 	require.Equal(t, Index(1), s.log.lastIndex())
+	// The helper appendEntries gives each entry the sender's name, "n2", as its command.
 	require.Equal(t, Entry{Index: 1, Term: 4, Kind: EntryCommand, Data: []byte("n2")}, s.log.entry(1))
 }
 
@@ -184,7 +190,7 @@ func TestAppendEntriesArguments(t *testing.T) {
 		PrevLogTerm:  2,
 		Entries:      []Entry{noOp},
 		LeaderCommit: 2,
-		Session:      s.leader.peers["n2"].epoch,
+		Session:      s.leader.peers["n2"].epoch, // This addition to Figure 2 identifies stale replies.
 	}
 	require.Equal(t, []AppendEntriesArgs{want}, appendsWithEntriesTo("n2", s.sent))
 }
@@ -342,6 +348,8 @@ func TestFollowerCommitsUpToLastNewEntry(t *testing.T) {
 
 			require.True(t, reply.Success)
 			require.Equal(t, tt.wantCommit, s.commitIndex)
+			// Beyond Figure 2, Status reports the highest index that the follower knows to be committed, even if
+			// its own log does not reach that index.
 			require.Equal(t, max(tt.leaderCommit, tt.commitIndex), s.Status().LeaderCommit)
 		})
 	}
@@ -789,7 +797,7 @@ func TestSuccessRaisesNextIndexAndMatchIndex(t *testing.T) {
 	s.Propose([]byte("x"))
 	s.flush()
 	s.Propose([]byte("y"))
-	s.Tick()
+	s.Tick() // Time passes, and n2 has still not replied to x.
 	s.flush()
 	requests := appendsWithEntriesTo("n2", s.sent)
 	require.Len(t, requests, 2, "the leader must send y without waiting for the reply to x")
@@ -804,7 +812,7 @@ func TestSuccessRaisesNextIndexAndMatchIndex(t *testing.T) {
 	s.HandleAppendEntriesReply("n2", withEntry3, success)
 	require.Equal(t, Index(4), peer.matchIndex, "a late reply must not lower matchIndex")
 	require.Equal(t, Index(5), peer.nextIndex)
-	require.Zero(t, peer.flow.inflight)
+	require.Zero(t, peer.flow.inflight) // No request awaits a reply any more.
 }
 
 // "If successful: update nextIndex…". A leader that pipelines has raised nextIndex before the reply
@@ -837,6 +845,7 @@ func TestLeaderRepairsEveryLogOfFigure7(t *testing.T) {
 	for name, followerLog := range followerLogs {
 		t.Run(name, func(t *testing.T) {
 			s := setup{voters: 3, logTerms: leaderLog}.start(t)
+			// Every test server calls itself n1, but replicateTo lets this second server play n2.
 			follower := setup{voters: 3, logTerms: followerLog}.start(t)
 			s.observeTerm(7)
 			s.elect() // As in the figure, the server leads term 8. It appends a no-op of that term.
@@ -857,7 +866,9 @@ func TestCommitNeedsMajorityAndCurrentTerm(t *testing.T) {
 	s.elect()
 	olderTermEntry := AppendEntriesArgs{Term: 3, PrevLogIndex: 1, PrevLogTerm: 1, Entries: s.log.between(2, 2)}
 	currentTermEntry := AppendEntriesArgs{Term: 3, PrevLogIndex: 2, PrevLogTerm: 2, Entries: s.log.between(3, 3)}
-	// accept pretends that the request is in flight to the follower, and delivers a successful reply.
+	// accept delivers a successful reply to a request that the test has built, so it first does the bookkeeping of
+	// sending. flow.inflight counts the requests that await a reply. The leader takes a reply for stale unless the
+	// request's Session equals the follower's epoch, a number that changes when the leader abandons its requests.
 	accept := func(follower NodeID, request AppendEntriesArgs) {
 		peer := s.leader.peers[follower]
 		peer.flow.inflight = 1

@@ -78,7 +78,7 @@ func TestBackoffDoublesWhileTheServerIsDown(t *testing.T) {
 func TestClientBacksOffIfTheServerClosesAfterEachHandshake(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client, network := newClientWithoutServer(t)
-		go network.afterEachHandshake(t, func(conn *rawConn) { conn.Close() })
+		go network.serveConns(t, func(conn *rawConn) { conn.Close() })
 
 		for range 1000 {
 			err := sendHeartbeat(client)

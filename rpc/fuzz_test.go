@@ -209,7 +209,7 @@ func FuzzClientConnection(f *testing.F) {
 					_, _ = conn.Write(data)
 				})
 			}
-			serving.Go(func() { network.afterEachHandshake(t, replyWithData) })
+			serving.Go(func() { network.serveConns(t, replyWithData) })
 
 			entries := startCall(client.AppendEntries, sampleAppend())
 			vote := startCall(client.RequestVote, raft.RequestVoteArgs{Term: 5, CandidateID: node1})

@@ -16,8 +16,12 @@ import (
 	"dbdb/raft/node"
 )
 
-// These tests measure how much the window of flow.go slows writes down. They compare whole nodes in virtual time
+// Each connection has a window, which limits the bytes of entries in flight, so that heartbeats do not wait behind
+// them (flow.go). These tests measure how much the window slows writes down. They compare whole nodes in virtual time
 // with an ideal queue: an uplink that sends the same writes in order, to all followers, and needs no window.
+//
+// A node's uplink is the outgoing bandwidth that its connections share. A link is one test case: a cluster's size,
+// its network's speed and round trip, and a load of writes.
 
 var (
 	linkCount = flag.Int("links", 0, "how many links TestRandomLinks tries")
@@ -57,8 +61,8 @@ func randomLink(seed uint64) loadedLink {
 	// logUniform makes every order of magnitude between low and high equally likely.
 	logUniform := func(low, high float64) float64 { return low * math.Pow(high/low, random.Float64()) }
 	l := loadedLink{
-		nodes:      3 + 2*random.IntN(2),
-		roundTrip:  time.Duration(5+random.IntN(246)) * time.Millisecond,
+		nodes:      3 + 2*random.IntN(2),                                 // 3 or 5
+		roundTrip:  time.Duration(5+random.IntN(246)) * time.Millisecond, // 5 to 250 ms
 		megabits:   logUniform(3, 25),
 		valueBytes: int(logUniform(4000, 100_000)),
 		load:       0.02 + 0.78*random.Float64(),
@@ -88,6 +92,8 @@ func (l loadedLink) plan() (writes []plannedWrite) {
 	sendTime := timeToSend(followers*l.valueBytes, l.bytesPerSecond())
 	meanPause := float64(sendTime) / l.load
 
+	// Exponential pauses make the arrivals a Poisson process. idleAt is when the uplink has sent all writes so far.
+	// A write waits for the earlier writes, takes sendTime to leave, and is committed one round trip later.
 	var arrival, idleAt time.Duration
 	for arrival < loadTime || len(writes) < minWrites {
 		arrival += time.Duration(random.ExpFloat64() * meanPause)
@@ -209,6 +215,7 @@ func TestRandomLinks(t *testing.T) {
 
 	t.Logf("%d of %d links are within %v times the ideal, and %d had a new term",
 		fast, *linkCount, maxSlowdown, newTerms)
+	// kvstore/DESIGN.md promises both bounds. A new term means that the load has caused an election.
 	percentFast := 100 * fast / *linkCount
 	assert.GreaterOrEqual(t, percentFast, 95, "95% of the links must be fast")
 	assert.LessOrEqual(t, newTerms, *linkCount/60, "at most one link in 60 may have a new term")

@@ -15,7 +15,10 @@ import (
 )
 
 // These tests change a member's address. A Client learns the new address either from the configuration, or from
-// Client.Moved, which records the address that the member advertises in its hello.
+// Client.Moved, which records the address that the member advertises in its hello, the first message of a
+// connection. The client's only peer is node2.
+//
+// After a failed dial, calls fail at once for a while. This backoff starts at about 50 ms, and grows with each failure.
 
 const (
 	oldAddr = "old:2222"
@@ -59,6 +62,7 @@ func TestConfigureEndsCallsOnlyToARemovedOrMovedMember(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				network := newNetworkWithServer(t, silentHandler)
 				client := newClient(t, oldAddr, Options{Dial: network.Dial})
+				// The server never replies. Each call is a channel, which stays empty until the call ends.
 				heartbeatCall := startCall(client.AppendEntries, heartbeat())
 				chunkCall := startCall(client.InstallSnapshot, largestChunk())
 				synctest.Wait()
@@ -103,10 +107,11 @@ func TestAdvertisedAddressIsUsedUntilTheConfiguredAddressWorks(t *testing.T) {
 		err := sendHeartbeat(client)
 		require.EqualError(t, err, "nothing listens at "+oldAddr)
 
-		// The client falls back to the advertised address.
-		client.Moved(node3, newAddr) // This has no effect, because node3 is not a member.
+		// The configured address has failed, so the client falls back to the address that node2 advertises.
+		// A server outside the configuration, here node3, may advertise an address too, which must do no harm.
+		client.Moved(node3, newAddr)
 		client.Moved(node2, newAddr)
-		time.Sleep(time.Second) // The backoff ends.
+		time.Sleep(time.Second) // This far outlasts the backoff after one failed dial.
 		err = sendHeartbeat(client)
 		require.NoError(t, err)
 
@@ -158,7 +163,7 @@ func TestRefusalAtAnOutdatedAddressIsNotReported(t *testing.T) {
 		require.Equal(t, []raft.NodeID{node2}, reported)
 
 		client.Moved(node2, newAddr)
-		time.Sleep(time.Second) // The backoff ends.
+		time.Sleep(time.Second) // This far outlasts the backoff after one failed dial.
 		err := sendHeartbeat(client)
 
 		require.Error(t, err)

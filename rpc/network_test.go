@@ -21,6 +21,8 @@ import (
 )
 
 // This file holds the tests' network, and the raw connections on which a test plays one side of the protocol.
+// A connection begins with a handshake: the client sends a hello, which names its cluster, both nodes and the kind
+// of traffic, and the server accepts or rejects it. In these tests, the server is node2 of the cluster clusterID.
 
 var (
 	serverHost   = simnet.Host(1)
@@ -73,7 +75,8 @@ func (n *testNetwork) connect(t testing.TB) *rawConn {
 	return newRawConn(t, conn)
 }
 
-// handshakeAs dials the listener as the given peer, and requires the handshake to succeed.
+// handshakeAs plays a client: it dials the listener, and sends the given peer's hello in the newest protocol
+// version. It requires the server to accept the hello.
 func (n *testNetwork) handshakeAs(t testing.TB, peer raft.NodeID, kind connKind) *rawConn {
 	t.Helper()
 	conn := n.connect(t)
@@ -97,12 +100,15 @@ func (n *testNetwork) acceptHandshake(t testing.TB) *rawConn {
 		return nil
 	}
 	conn := newRawConn(t, accepted)
-	_, _, _ = serverHandshake(conn, conn.in, identity(node2), raft.OldestVersion) // The client may have given up.
+	// Accept every supported version. A failed handshake does not fail the test, because the client may have timed
+	// out or closed the connection already.
+	_, _, _ = serverHandshake(conn, conn.in, identity(node2), raft.OldestVersion)
 	return conn
 }
 
-// afterEachHandshake passes every connection from acceptHandshake to handle, until the listener is closed.
-func (n *testNetwork) afterEachHandshake(t testing.TB, handle func(*rawConn)) {
+// serveConns plays a server, and blocks until the listener is closed. It accepts one connection at a time, replies
+// to its hello, and passes the connection to handle.
+func (n *testNetwork) serveConns(t testing.TB, handle func(*rawConn)) {
 	for {
 		conn := n.acceptHandshake(t)
 		if conn == nil {
@@ -115,7 +121,7 @@ func (n *testNetwork) afterEachHandshake(t testing.TB, handle func(*rawConn)) {
 // serveOnlyHandshakes starts a server that completes every handshake, and then neither reads nor writes.
 func (n *testNetwork) serveOnlyHandshakes(t testing.TB) {
 	var serving sync.WaitGroup
-	serving.Go(func() { n.afterEachHandshake(t, func(*rawConn) {}) })
+	serving.Go(func() { n.serveConns(t, func(*rawConn) {}) })
 	t.Cleanup(func() {
 		n.Close()
 		serving.Wait()

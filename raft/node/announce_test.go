@@ -8,7 +8,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A heartbeat would also carry the commit index, but heartbeats are sent at ticks. This test commits a command
+// This file tests a rule beyond the paper: an idle leader announces a new commit index with an early heartbeat,
+// because clients of a follower may be waiting for that follower to apply the entry.
+
+// A regular heartbeat would also carry the commit index, but is sent only at ticks. This test commits a command
 // and checks the follower between two ticks, so only an immediate announcement can arrive in time.
 func TestIdleLeaderAnnouncesACommitBeforeTheNextTick(t *testing.T) {
 	const (

@@ -11,6 +11,9 @@ import (
 	"dbdb/raft"
 )
 
+// This file tests a rule beyond the paper: a leader whose disk has hung for ten election timeouts transfers its
+// leadership, provided that a majority of the voters is responsive without it.
+
 // The leader's disk hangs just as a follower returns that needs a snapshot. The two followers are a majority with
 // working disks, but they start no election, because heartbeats keep arriving. The cluster must still accept writes.
 func TestMajorityServesAlthoughLeadersDiskHangs(t *testing.T) {

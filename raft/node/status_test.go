@@ -15,7 +15,15 @@ import (
 	"dbdb/tests/testkit"
 )
 
-// This file tests what Node.Status reports. The clusters run in virtual time.
+// This file tests what Node.Status reports, above all these fields:
+//
+//   - LeaderContact is the time since the node last heard from a leader, stepped down or started. It is 0 on a
+//     leader that has a quorum.
+//   - CommitStall is how long entries have been waiting to be committed while the node has made no progress.
+//   - SameLeader is a context that ends when the leader or the term changes, so that requests need not poll.
+//
+// The clusters run in virtual time. A node updates its status only after events such as ticks and heartbeats, so
+// the tests compare durations with a tolerance.
 
 func TestStatusOfLeaderAndFollower(t *testing.T) {
 	const silence, tolerance = 150 * time.Millisecond, 50 * time.Millisecond

@@ -17,6 +17,8 @@ import (
 func TestPreVoteRequestedBeforeTheLastHeartbeatDoesNotCount(t *testing.T) {
 	granted := raft.RequestVoteReply{Term: 1, VoteGranted: true}
 	r := newFollower(t)
+	// n1 follows n2, whose heartbeats pause twice. n1 requests a pre-vote once in the first pause, and twice in the
+	// second. One granted request and n1's own pre-vote make a majority.
 	r.receiveAppend(heartbeatFromN2)
 	beforeHeartbeat := r.tickUntilPreVote()
 	r.receiveAppend(heartbeatFromN2)
@@ -53,9 +55,11 @@ func TestFailedAppendEntriesIsRetried(t *testing.T) {
 func TestTransportLearnsOfAReplacedConfiguration(t *testing.T) {
 	r := newLeader(t)
 	learner := raft.Member{ID: "n9", RaftAddr: "old:1"}
+	// The leader's no-op has index 2, so x gets index 3 and the configuration gets index 4. Neither is committed.
 	r.propose("x", ignoreOutcome)
 	r.AddLearner(learner, ignoreOutcome)
 	r.Flush()
+	// The transport learns of the learner at once. Members lists the learner after the three voters.
 	require.Equal(t, []raft.Member{learner}, r.transport.latestConfiguration().Members[threeVoters:])
 	replacement := raft.Configuration{Members: []raft.Member{
 		{ID: "n1", Role: raft.Voter},

@@ -12,6 +12,9 @@ import (
 
 // This file tests the leader's side of InstallSnapshot (§7). The replica under test, n1, leads term 2. Its follower
 // n2 is up to date, and n3 needs the snapshot. The snapshot's file has the two chunks "0123" and "45".
+//
+// tickWithReplies names the followers that reply to AppendEntries. n2 alone gives the leader its quorum. In long
+// waits n3 replies too, because a follower that is silent for two election timeouts counts as unresponsive.
 
 const (
 	// The snapshot covers the first configuration, the leader's no-op, and the commands.
@@ -76,7 +79,7 @@ func TestLeaderReadsAndSendsChunks(t *testing.T) {
 	// The follower confirms the installation, so its log matches up to the snapshot's index.
 	emptyRead.returnData("")
 	r.transport.chunks[2].done(raft.InstallSnapshotReply{Term: 2, Installed: true}, nil)
-	r.mustCommit("next")
+	r.mustCommit("next") // Only n1 and n2 store this entry, so it must not raise n3's MatchIndex.
 
 	n3 := r.Raft().Status().Peers[1]
 	require.Equal(t, sentSnapshotIndex, n3.MatchIndex)
@@ -104,12 +107,15 @@ func TestFailedChunkIsRetriedWithTheNextHeartbeat(t *testing.T) {
 	}
 }
 
-// A second snapshot would replace the file, and n3 would have to start over. So the leader doubles its log limit.
+// A second snapshot would replace the file, and n3 would have to start over. So while a responsive follower receives
+// a snapshot, the leader lets its log grow twice as much as usual before it takes the next snapshot.
 func TestNextSnapshotWaitsWhileAFollowerReceivesASnapshot(t *testing.T) {
 	r := newLeaderReadingFirstChunk(t)
 
+	// The log reaches its usual limit. The leader checks its quorum once per election timeout, and n3 must still
+	// count as responsive after several of those checks.
 	r.commitShortCommands(commandsPerSnapshot)
-	r.tickWithReplies(5*electionTicks, "n2", "n3") // The delay must outlast several quorum checks.
+	r.tickWithReplies(5*electionTicks, "n2", "n3")
 	require.Len(t, r.snapshots.writes, 1)
 
 	r.commitShortCommands(commandsPerSnapshot)
@@ -127,7 +133,8 @@ func TestFailedChunkReadDoesNotCountAsAHungDisk(t *testing.T) {
 	require.False(t, r.Raft().Transferring())
 }
 
-// The read of the first chunk never completes, so only another leader can send n3 a snapshot.
+// The read of the first chunk never completes, so only another leader can send n3 a snapshot. The leader transfers
+// its leadership only if a majority is responsive without it, which takes both n2 and n3.
 func TestLeaderThatCannotReadItsSnapshotTransfersLeadership(t *testing.T) {
 	r := newLeaderReadingFirstChunk(t)
 
@@ -138,13 +145,18 @@ func TestLeaderThatCannotReadItsSnapshotTransfersLeadership(t *testing.T) {
 	require.True(t, r.Raft().Transferring(), "a disk that is silent for ten election timeouts counts as hung")
 }
 
-// A slow disk stretches a follower's election timeout. A chunk read that is left over from its leadership must not.
+// A server without a leader lengthens its election timeout while it waits for a slow disk, because votes must be
+// saved. No election needs a chunk, so a read that is left over from the server's leadership must not count.
 func TestFormerLeadersHungReadDelaysNoElection(t *testing.T) {
 	r := newLeaderReadingFirstChunk(t)
+	// n2 deposes n1. A leader considers a candidate only if LeadershipTransfer is set, and index 99 is far beyond
+	// n1's log, so n1 grants its vote.
 	vote := raft.RequestVoteArgs{Term: 3, CandidateID: "n2", LastLogIndex: 99, LastLogTerm: 2, LeadershipTransfer: true}
 	r.RequestVote(vote, func(reply raft.RequestVoteReply) { require.True(t, reply.VoteGranted) })
 	r.flushAndSync()
 
+	// The usual timeout is less than 2*electionTicks. If the hung read counted, the timeout would grow faster than
+	// these ticks pass.
 	r.tickWithReplies(5*electionTicks, "n2")
 
 	require.Equal(t, raft.PreCandidate, r.Raft().State())
@@ -156,6 +168,8 @@ func TestClosedReplicaSendsNoChunks(t *testing.T) {
 	read.returnData("0123")
 	r.Close()
 
+	// The leader handles one chunk at a time, so a read and a request are not pending together. Completing the same
+	// read again stands in for a read that ends after Close.
 	read.returnData("0123")
 	require.Len(t, r.transport.chunks, 1, "only the chunk that was read before Close may be sent")
 

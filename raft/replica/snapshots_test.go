@@ -16,6 +16,9 @@ import (
 
 // This file tests when a replica takes a snapshot of its own state (§7). The replica under test is n1. With three
 // voters, mustCommit replicates only to n2, so n3 falls behind until the test lets it accept the entries.
+//
+// A snapshot is due when the log has grown by the log limit. That limit is Config.SnapshotBytes or the size of the
+// last snapshot, whichever is larger, less a random part of up to a third.
 
 const (
 	// An entry with a one-letter command counts as 65 bytes, so ten such commands exceed smallSnapshotBytes.
@@ -112,11 +115,13 @@ func TestTakeSnapshotWritesOneSnapshotOfAShortLog(t *testing.T) {
 func TestOneSnapshotIsWrittenAtATime(t *testing.T) {
 	r := newLeaderWithSmallLog(t, oneVoter)
 
+	// The log grows enough for five snapshots, while the disk has not finished the first.
 	for range 5 {
 		r.commitShortCommands(commandsPerSnapshot)
 	}
 	require.Len(t, r.snapshots.writes, 1)
 
+	// The first snapshot covers only the first batch of commands, so the next snapshot is due at once.
 	r.snapshots.writes[0].done(nil)
 	r.Flush()
 	require.Len(t, r.snapshots.writes, 2)
@@ -124,6 +129,8 @@ func TestOneSnapshotIsWrittenAtATime(t *testing.T) {
 
 // After a snapshot of largeStateBytes, the log limit is a random value from 8,000 to 12,000 bytes. Unless a follower
 // is behind, the replica takes an early snapshot at a quarter of that limit, which is 2,000 to 3,000 bytes.
+// The early snapshot saves memory, but a follower that is behind would then need the whole state.
+// Each command adds 65 bytes to the log, so the counts below lie just outside those two ranges.
 const (
 	largeStateBytes = 12_000
 
@@ -137,6 +144,7 @@ const (
 // up to date, and r.snapshots.writes is empty again.
 func newLeaderAfterLargeSnapshot(t *testing.T, voters int) *testReplica {
 	r := newLeaderWithSmallLog(t, voters)
+	// The fake state machine keeps its commands, so one large command makes a large state, and causes a snapshot.
 	r.mustCommit(strings.Repeat("x", largeStateBytes))
 	r.peersAcceptAppends()
 	write := takeOldest(&r.snapshots.writes)
@@ -248,11 +256,13 @@ func TestClosedReplicaIgnoresItsSnapshot(t *testing.T) {
 	require.Zero(t, r.Raft().Snapshot().Index)
 }
 
-// emptyMachine is a replica.Sizer whose data has all been deleted.
+// emptyMachine is a state machine whose data has all been deleted. Bytes reports its size (see replica.Sizer).
 type emptyMachine struct{ fakeMachine }
 
 func (*emptyMachine) Bytes() int { return 0 }
 
+// A snapshot is also due if the disk holds more than twice the state's size plus SnapshotBytes.
+//
 // The server crashed after a snapshot, but before the disk had removed a large entry that the snapshot covers.
 // The disk thus holds far more than the empty state needs, and another snapshot frees that space.
 func TestEntriesThatACrashLeftBehindCauseASnapshot(t *testing.T) {

@@ -68,7 +68,9 @@ func (r *countingReader) Read(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// goldenDisk writes the sample directory, and leaves it open.
+// goldenDisk writes the sample directory, and leaves it open. The WAL consists of files called segments. A segment
+// holds frames, each of which is one checksummed write. The steps below put votes, entries, a truncation and a
+// snapshot into those frames.
 func goldenDisk(t *testing.T) *simdisk.Disk {
 	t.Helper()
 	disk := newDisk()
@@ -78,7 +80,8 @@ func goldenDisk(t *testing.T) *simdisk.Disk {
 	require.NoError(t, dir.SetCluster(goldenIdentity.Cluster, goldenIdentity.Founding))
 	mustSave(t, dir, raft.Save{Term: 1, VotedFor: "node1.01020304"})
 
-	// These two Saves share a frame, and an idle frame follows. Term 300 needs a varint of two bytes.
+	// Saves that are passed in one call share a frame. The second Save replaces entry 2, and its term, 300, needs a
+	// varint of two bytes.
 	err = dir.Log().Save(
 		raft.Save{Term: 1, VotedFor: "node1.01020304", Entries: []raft.Entry{
 			{Index: 1, Term: 1, Kind: raft.EntryNoop},
@@ -89,12 +92,16 @@ func goldenDisk(t *testing.T) *simdisk.Disk {
 		}},
 	)
 	require.NoError(t, err)
+	// MarkIdle appends an idle frame, which proves to recovery that the previous frame was synced.
 	require.NoError(t, dir.Log().MarkIdle())
 
+	// A snapshot's file becomes current when a Save names it. KeepFrom keeps entries 1 and 2 in the log, although
+	// the snapshot covers them.
 	require.NoError(t, dir.Snapshots().Write(goldenState.Snapshot, snapshotData(goldenSnapshotData)))
 	mustSave(t, dir, raft.Save{Term: 301, VotedFor: "node2.0a0b0c0d", Snapshot: goldenState.Snapshot, KeepFrom: 1})
 
-	// This large entry begins a second segment, whose header summarizes the first segment.
+	// This entry does not fit in the rest of goldenSegmentBytes. It begins a second segment, whose header summarizes
+	// the first segment.
 	mustSave(t, dir, raft.Save{Term: 301, VotedFor: "node2.0a0b0c0d", Entries: []raft.Entry{
 		{Index: 3, Term: 301, Kind: raft.EntryCommand, Data: []byte(strings.Repeat("z", 400))},
 	}})
@@ -120,6 +127,8 @@ func TestFormatMatchesTheGoldenFiles(t *testing.T) {
 	}
 }
 
+// TestFormatMatchesTheGoldenFiles shows that goldenDisk writes the bytes of the golden files. Reopening that disk
+// therefore shows that existing directories of this format can still be read.
 func TestGoldenDirectoryOpens(t *testing.T) {
 	disk := goldenDisk(t)
 
@@ -134,7 +143,7 @@ func TestGoldenDirectoryOpens(t *testing.T) {
 // format in identity.json, which makes an older dbdb reject the directory.
 func TestOpenUpgradesAnOlderDirectoryUnlessItIsReadOnly(t *testing.T) {
 	disk := goldenDisk(t)
-	disk.Crash(simdisk.LoseUnsynced)
+	disk.Crash(simdisk.LoseUnsynced) // goldenDisk left the directory open, and the crash releases its lock.
 	newFormat := readFile(t, disk, identityPath)
 	oldFormat, err := os.ReadFile("testdata/identity-1.json")
 	require.NoError(t, err)
