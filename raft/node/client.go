@@ -9,7 +9,7 @@ import (
 	"dbdb/raft/replica"
 )
 
-// This file carries client requests to the loop, and their results back. All requests work like Apply.
+// This file carries client requests to the loop, and their results back. Begin with Apply.
 //
 // Each method describes its work as an operation and calls submit, which posts a requestEvent and
 // waits. The loop calls the operation's start method, and the replica later finishes the request.

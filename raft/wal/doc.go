@@ -33,8 +33,8 @@
 //   - A frame is the unit of writing and of checksumming. Normally, one call of Log.Write is one
 //     frame and one write, and the Log.Sync that follows is one fdatasync.
 //   - A record is one raft.Save, as encoded in a frame.
-//   - A control frame is a frame without records. An idle frame is written when traffic pauses. A
-//     continuation frame ends a segment, and says that the next segment exists.
+//   - A control frame is a frame without records, and has two kinds. An idle frame is written when
+//     traffic pauses. A continuation frame ends a segment, and says that the next segment exists.
 //   - A summary is currentTerm, votedFor, and the positions of the last entry and of the current
 //     snapshot. Each segment's header holds the summary of all earlier segments.
 //   - Data is durable once it has been synced, so that it survives a power failure.

@@ -1,5 +1,5 @@
 // Package benchreport presents the figures of the benchmark in tests/bench, as text and as charts. Its tests
-// derive the tables of the documents from tests/bench/bench.txt.
+// derive the tables of the documents from tests/bench/bench.txt. Begin with table.go.
 //
 // The benchmark is a module of its own, because it needs etcd and other Raft libraries. This package stays
 // outside that module, so that make test and make generate need none of them.

@@ -26,7 +26,7 @@
 //
 // # Files
 //
-// The files are listed in reading order. Begin with the first group.
+// The files are listed in reading order. The first group is enough for an overview.
 //
 // The outline of a run:
 //

@@ -3,11 +3,9 @@
 //
 // An event is a log record of level Info or higher. A sample, of type Second, holds one node's
 // state and request metrics for one second. Package monitor takes the samples, and copies events
-// and samples between nodes.
+// and samples between nodes. The history only serves operators.
 //
 // # Reading order
-//
-// The package only serves operators.
 //
 //   - history.go: the samples and events of all nodes.
 //   - log.go: the log handler that turns log records into events.

@@ -1,4 +1,4 @@
-// Package mutant reads the mutants in the Catalog, and applies them to copies of dbdb's files.
+// Package mutant reads the mutants in the Catalog, and applies them to copies of dbdb's files. Begin with mutant.go.
 //
 // A mutant is a file NAME.mutant. Its header describes the bug, and one or more edits inject it:
 //

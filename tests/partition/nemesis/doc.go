@@ -1,6 +1,6 @@
 // Package nemesis injects faults into a run, and heals them. Both backends can have the faults of [CommonFaults]. The
 // virtual backend also has storms, which are random and overlapping faults, and drills, which are scripted faults. A
-// drill may check a guarantee that needs a particular situation.
+// drill may check a guarantee that needs a particular situation. Begin with nemesis.go and faults.go.
 //
 // In virtual time, the nemesis combines each fault with a load, with a further fault at a chosen moment, and with
 // stateful firewalls. A new fault gets all three without further code.

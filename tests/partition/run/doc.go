@@ -1,4 +1,4 @@
-// Package run connects a cluster, the workloads and the nemesis for the time of one [Run].
+// Package run connects a cluster, the workloads and the nemesis for the time of one [Run]. Begin with run.go.
 //
 // Only the nemesis and the campaign get the whole Run, which can change the nodes and their links. A workload gets the
 // run's [Env], and most workloads need just these parts of it:

@@ -1,4 +1,4 @@
-// Package browser drives headless Chromium for end-to-end tests of web pages.
+// Package browser drives headless Chromium for end-to-end tests of web pages. Begin with page.go.
 //
 // Nothing sleeps: Await returns when a condition holds on the page.
 package browser

@@ -7,7 +7,7 @@
 //
 // # Reading order
 //
-// A write needs only Info and Monitor.ClusterQuota.
+// To follow a write, read only Info and Monitor.ClusterQuota.
 //
 //   - info.go: the local state of a process.
 //   - monitor.go: sampling this node and polling its peers.
