@@ -1,4 +1,4 @@
-// Package tokens reads token files and looks up the permissions of a token.
+// Package tokens reads token files and looks up the permissions of a token. Begin with [File].
 package tokens
 
 import (
