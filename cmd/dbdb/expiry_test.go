@@ -102,6 +102,7 @@ func TestStatusWarnsOfAnExpiringCertificateUntilItIsRenewed(t *testing.T) {
 func TestMetricsWarnOfAnExpiringCertificateUntilItIsRenewed(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		const (
+			otherLines    = "(?s:.*)"
 			warningOff    = "\ndbdb_certificate_warning 0\n"
 			warningOn     = "\ndbdb_certificate_warning 1\n"
 			firstExpiry   = "\ndbdb_certificate_expiry_timestamp_seconds 946684830\n" // 2000-01-01T00:00:30Z
@@ -111,20 +112,17 @@ func TestMetricsWarnOfAnExpiringCertificateUntilItIsRenewed(t *testing.T) {
 
 		p.sleepUntil(beforeWarning)
 		metrics := p.scrape(p.node2)
-		assert.Contains(t, metrics, firstExpiry)
-		assert.Contains(t, metrics, warningOff)
+		assert.Regexp(t, firstExpiry+otherLines+warningOff, metrics)
 
 		for _, moment := range []time.Duration{duringWarning, afterExpiry} {
 			p.sleepUntil(moment)
 			metrics = p.scrape(p.node2)
-			assert.Contains(t, metrics, firstExpiry, moment)
-			assert.Contains(t, metrics, warningOn, moment)
+			assert.Regexp(t, firstExpiry+otherLines+warningOn, metrics, moment)
 		}
 
 		p.renew()
 		metrics = p.scrape(p.node2)
-		assert.Contains(t, metrics, renewedExpiry)
-		assert.Contains(t, metrics, warningOff)
+		assert.Regexp(t, renewedExpiry+otherLines+warningOff, metrics)
 	})
 }
 
