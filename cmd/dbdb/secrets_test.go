@@ -50,7 +50,7 @@ func TestNodesLogTheSameFingerprintForEachRotationStep(t *testing.T) {
 		}
 
 		// The key file had four versions. The token file had three, but its fingerprint is keyed with the first
-		// cluster key, and so also changed in the second step.
+		// line of the key file, and so also changed in the second step.
 		for _, flag := range []string{"--cluster-key", "--token-file"} {
 			assert.Len(t, node1.loadMessages(flag), 4, flag)
 			assert.Equal(t, node1.loadMessages(flag), node2.loadMessages(flag))
@@ -75,8 +75,8 @@ func TestReloadWarnsAboutAccidentalFullTokens(t *testing.T) {
 		testkit.WriteFile(t, tokenFile, heading+commentedOut)
 		time.Sleep(5 * reloadInterval) // Later reloads must not repeat the warnings.
 
-		// The warnings follow the message about the reload. Without a cluster key, a fingerprint omits guessable
-		// tokens such as "[apps]", and the message ends by saying so.
+		// The warnings follow the message about the reload. Without a cluster key, a fingerprint omits the tokens
+		// that dbdb has not generated, such as "[apps]". The message ends by saying so.
 		log := n.log.String()
 		_, afterReload, found := strings.Cut(log, `which omits 1 not made by \"dbdb key\"`)
 		require.True(t, found, "the node did not log the reload")

@@ -23,13 +23,13 @@ import (
 // Each poll leaves the node in one of five states:
 //
 //   - undecided: the poll found an obstacle. A node with --peers also starts in this state.
-//   - unlisted: the node is not in its own --peers, and so needs --bootstrap to create a cluster.
+//   - unlisted: the node is not in its own --peers and lacks --bootstrap, so it may not create a cluster.
 //   - decided: the poll found no obstacle, and the node announces that it will create the cluster.
 //   - creating: a second poll in a row found no obstacle. This state is final.
 //   - joining: the poll found an existing cluster. This state is final.
 //
 // A node that may create a cluster announces itself with an api.Founder. Its field Sees has the IDs of the
-// nodes whose announcements that node has seen, and its own ID.
+// nodes whose announcements that node saw in its last complete poll, and its own ID.
 
 // afterPeersTimeout tells evaluate that the node has already waited Config.PeersTimeout for unreachable peers.
 const afterPeersTimeout = true
