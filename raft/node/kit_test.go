@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -48,6 +49,7 @@ func startNodes(t *testing.T, count int, options ...option) *cluster {
 	}
 
 	c := &cluster{t: t}
+	t.Cleanup(c.closeNodes)
 	for _, member := range members {
 		disk := &fakeDisk{saveTime: time.Millisecond}
 		require.NoError(t, disk.Save(raft.Bootstrap(members...)))
@@ -74,10 +76,19 @@ func (c *cluster) openNode(id raft.NodeID, disk *fakeDisk, options ...option) *N
 
 	n, err := Open(cfg)
 	require.NoError(c.t, err)
-	c.t.Cleanup(func() { _ = n.Close() }) // Close returns an error if the test has broken the disk.
 	c.network.Connect(n)
 	c.nodes = append(c.nodes, n)
 	return n
+}
+
+// closeNodes closes all nodes at once. Close waits for a hung disk, and any node that still ran would tick
+// through that whole wait.
+func (c *cluster) closeNodes() {
+	var closing sync.WaitGroup
+	for _, n := range c.nodes {
+		closing.Go(func() { _ = n.Close() }) // Close returns an error if the test has broken the disk.
+	}
+	closing.Wait()
 }
 
 // awaitLeader waits until a connected node leads, and returns that node.
