@@ -46,6 +46,31 @@ func TestWritesCauseNoFurtherCallsToAFrozenFollower(t *testing.T) {
 	})
 }
 
+// A leader that has lost its majority keeps appending. Work that grows with the square of these entries would
+// hold the mutex for many minutes, and linear work takes milliseconds.
+func TestLeaderWithManyUncommittedEntriesStillCommits(t *testing.T) {
+	const uncommitted = 500_000
+	self, follower := Member{ID: "leader"}, Member{ID: "follower"}
+	r := newServer(self, follower)
+	for index := 2; index <= uncommitted; index++ {
+		r.log.append(Entry{Index: index, Term: r.currentTerm})
+	}
+	r.matchIndex = map[Member]int{self: uncommitted, follower: 2}
+	done := make(chan struct{})
+
+	go func() {
+		r.advanceCommitIndex()
+		close(done)
+	}()
+
+	select {
+	case <-done:
+		assert.Equal(t, 2, r.commitIndex)
+	case <-time.After(time.Minute):
+		t.Fatal("advanceCommitIndex has not returned")
+	}
+}
+
 func TestJoinBetweenMachinesNeedsTheirAddresses(t *testing.T) {
 	const here, elsewhere = "192.0.2.1", "192.0.2.2"
 	for _, c := range []struct {

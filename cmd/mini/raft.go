@@ -145,8 +145,8 @@ func (r *Raft) commit(index int) {
 }
 
 // isMajority reports whether count servers are more than half of the members. Any two majorities share a server.
-func (r *Raft) isMajority(count int) bool {
-	return count > len(r.log.members())/2
+func isMajority(count int, members []Member) bool {
+	return count > len(members)/2
 }
 
 // --- Leader election (§5.2) ---
@@ -239,7 +239,7 @@ func (r *Raft) sendRequestVote(peer Member, args RequestVoteArgs) {
 // countVote makes the candidate the leader, once a majority has voted for it.
 func (r *Raft) countVote(voter Member) {
 	r.votes[voter] = true
-	if r.isMajority(len(r.votes)) {
+	if isMajority(len(r.votes), r.log.members()) {
 		r.becomeLeader()
 	}
 }
@@ -408,14 +408,15 @@ func (r *Raft) recordMatch(peer Member, index int) {
 // all earlier entries. A majority is not enough for an entry of an earlier term, because another leader
 // could still overwrite that entry (§5.4.2, Figure 8).
 func (r *Raft) advanceCommitIndex() {
+	members := r.log.members() // This searches the log, so it must stay outside the loop.
 	for n := r.log.lastIndex(); n > r.commitIndex; n-- {
 		replicas := 0
-		for _, member := range r.log.members() {
+		for _, member := range members {
 			if r.matchIndex[member] >= n {
 				replicas++
 			}
 		}
-		if r.isMajority(replicas) && r.log.term(n) == r.currentTerm {
+		if isMajority(replicas, members) && r.log.term(n) == r.currentTerm {
 			r.commit(n)
 			return
 		}
