@@ -93,8 +93,14 @@ func (p *Process) newCall(to Member, method string, args any) *call {
 	if c.isRaft() {
 		w.transmit(p.node, args, &c.request)
 	}
-	c.random = w.random(p.ID, to.ID, c.String())
+	c.random = c.randomFor("delivery")
 	return c
+}
+
+// randomFor tells the calls of one instant apart by their numbers, so that rewording an event changes no seed.
+func (c *call) randomFor(purpose string) *rand.Rand {
+	numbers := fmt.Sprint(c.Term, c.PrevLogIndex, len(c.Entries), c.LeaderCommit)
+	return c.from.w.random(purpose, c.from.ID, c.to.ID, c.method, numbers)
 }
 
 func (w *world) transmit(n *node, from, to any) {
@@ -214,7 +220,7 @@ func (w *world) duplicate(original *call, args any) {
 	if !chance(original.random, w.weather.duplicated) {
 		return
 	}
-	random := w.random("duplicate", original.to.ID, original.String())
+	random := original.randomFor("duplicate")
 	c := original.from.newCall(original.to.Member, original.method, args)
 	if w.part == snapshotsPart && c.LeaderCommit > 0 && chance(random, 0.1) {
 		snapshot := w.snapshotThrough(max(1, c.LeaderCommit-random.IntN(3)))

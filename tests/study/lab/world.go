@@ -1,9 +1,11 @@
 package lab
 
 import (
+	"encoding/binary"
 	"fmt"
 	"hash/fnv"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"time"
 )
@@ -197,7 +199,10 @@ func (w *world) after(delay time.Duration, f func()) {
 // the goroutines of one instant rarely matters.
 func (w *world) random(purpose ...string) *rand.Rand {
 	hash := fnv.New64a()
-	fmt.Fprint(hash, w.seed, int(w.part), int64(w.now()), purpose)
+	for _, number := range []int64{int64(w.seed), int64(w.part), int64(w.now())} {
+		hash.Write(binary.AppendVarint(nil, number))
+	}
+	hash.Write([]byte(strings.Join(purpose, " ")))
 	return rand.New(rand.NewPCG(hash.Sum64(), hash.Sum64()))
 }
 
