@@ -83,7 +83,7 @@ func (w *world) onVoteGranted(c *call, before State) {
 	n.process.timer.mustReset(w.now(), "has granted a vote")
 	own := before.Log.last()
 	if cmp.Or(cmp.Compare(c.LastLogTerm, own.term), cmp.Compare(c.LastLogIndex, own.index)) < 0 {
-		w.fail(n, "Election restriction (§5.4.1)", "%v votes for %v, whose log ends with %d/%d. Its own log ends with %v, and is more up-to-date.",
+		w.fail(n, "Election restriction (§5.4.1)", "%v votes for %v, whose log ends with %d@%d. Its own log ends with %v, and is more up-to-date.",
 			n, c.from, c.LastLogIndex, c.LastLogTerm, own)
 	}
 }

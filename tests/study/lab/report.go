@@ -41,7 +41,7 @@ func (w *world) exit(at time.Duration, culprit *node, rule, explanation string) 
 	if len(w.events) > 0 && !testing.Verbose() {
 		w.printEvents(culprit)
 	}
-	fmt.Println("\nWhat the nodes have saved, with each entry as index/term:")
+	fmt.Println("\nWhat the nodes have saved, with each entry as index@term:")
 	for _, n := range w.nodes {
 		fmt.Printf("  %v: %v, members %v%s\n", n, n.saved, n.saved.Log.members(), w.describeProcess(n))
 	}

@@ -135,7 +135,7 @@ func (l Log) members() []Member {
 	return l.Snapshot.Members
 }
 
-func (id entryID) String() string { return fmt.Sprintf("%d/%d", id.index, id.term) }
+func (id entryID) String() string { return fmt.Sprintf("%d@%d", id.index, id.term) }
 func (m Member) String() string   { return m.ID }
 
 func (c Command) String() string {
@@ -172,9 +172,9 @@ func (l Log) String() string {
 func (r request) String() string {
 	switch r.method {
 	case requestVote:
-		return fmt.Sprintf("RequestVote{Term:%d LastLog:%d/%d}", r.Term, r.LastLogIndex, r.LastLogTerm)
+		return fmt.Sprintf("RequestVote{Term:%d LastLog:%d@%d}", r.Term, r.LastLogIndex, r.LastLogTerm)
 	case appendEntries:
-		return fmt.Sprintf("AppendEntries{Term:%d PrevLog:%d/%d Entries:%v LeaderCommit:%d}",
+		return fmt.Sprintf("AppendEntries{Term:%d PrevLog:%d@%d Entries:%v LeaderCommit:%d}",
 			r.Term, r.PrevLogIndex, r.PrevLogTerm, Log{Entries: r.Entries}, r.LeaderCommit)
 	}
 	return fmt.Sprintf("InstallSnapshot{Term:%d LastIncluded:%v}", r.Term, r.Snapshot.last())
