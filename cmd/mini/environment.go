@@ -3,12 +3,18 @@ package main
 // This file has all that Raft needs from outside. The program supplies a real network and real files, and
 // the test supplies simulated ones.
 
-import "math/rand/v2"
+import (
+	"math/rand/v2"
+	"sync"
+)
 
 // environment surrounds one server.
 type environment struct {
 	self    Member
 	machine stateMachine
+	// mu is the server's mutex. Anything may happen between an Unlock and the next Lock. The struct around
+	// the interface lets you write sync.NewCond(&r.mu), as with a sync.Mutex.
+	mu struct{ sync.Locker }
 	// persist returns when the state is on the disk. Two calls of persist must not overlap.
 	persist func(state persistentState)
 	// call runs an exported method of another server's Raft, such as "RequestVote", and waits for the reply.

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 )
 
 // formatLine is the first line of a server's file. The rest is a stateFile as JSON.
@@ -67,8 +68,17 @@ func (realFiles) Read(path string) ([]byte, error)     { return os.ReadFile(path
 func (realFiles) Write(path string, data []byte) error { return os.WriteFile(path, data, 0o600) }
 func (realFiles) Rename(oldPath, newPath string) error { return os.Rename(oldPath, newPath) }
 
+// Sync has two exceptions for Windows, which syncs no directory, and only a file that is open for writing.
 func (realFiles) Sync(path string) error {
-	file, err := os.Open(path)
+	access := os.O_RDONLY
+	if runtime.GOOS == "windows" {
+		info, err := os.Stat(path)
+		if err != nil || info.IsDir() {
+			return err
+		}
+		access = os.O_WRONLY
+	}
+	file, err := os.OpenFile(path, access, 0)
 	if err != nil {
 		return err
 	}

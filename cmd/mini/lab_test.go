@@ -22,6 +22,7 @@ func startInLab(p *lab.Process) lab.Server {
 		},
 		random: p.Random,
 	}
+	env.mu.Locker = p.Mutex
 	state := lab.Convert[persistentState](p.FirstState)
 	if p.HasFiles {
 		d := disk{files: p, path: lab.StatePath}

@@ -105,19 +105,17 @@ func (l *Log) membersAt(index int) []Member {
 }
 
 func findMember(members []Member, id string) (Member, bool) {
-	for _, member := range members {
-		if member.ID == id {
-			return member, true
-		}
+	i := slices.IndexFunc(members, func(member Member) bool { return member.ID == id })
+	if i < 0 {
+		return Member{}, false
 	}
-	return Member{}, false
+	return members[i], true
 }
 
 // checkOwner returns an error if a server's name belongs to another member. A vote is for a name, so two
 // candidates with one name could both win.
 func checkOwner(members []Member, server Member) error {
-	owner, isTaken := findMember(members, server.ID)
-	if isTaken && owner != server {
+	if owner, isTaken := findMember(members, server.ID); isTaken && owner != server {
 		return fmt.Errorf("the name %s belongs to the node with the Raft address %s: use its address and its file, or a new name", owner.ID, owner.Addr)
 	}
 	return nil

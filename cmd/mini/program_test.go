@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -22,6 +23,7 @@ import (
 // newServer returns the first of the members, with neither a disk nor a network.
 func newServer(members ...Member) *Raft {
 	env := environment{self: members[0], machine: store{}, persist: func(persistentState) {}, random: rand.New(rand.NewPCG(1, 1))}
+	env.mu.Locker = new(sync.Mutex)
 	first := Entry{Index: 1, Term: 1, Members: members}
 	return newRaft(env, persistentState{CurrentTerm: 1, Log: Log{Entries: []Entry{first}}})
 }

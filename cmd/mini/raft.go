@@ -2,7 +2,7 @@ package main
 
 // This file is Figure 2 of the paper: the state, the two RPCs, and the rules for servers.
 //
-// One mutex guards a server's state. A goroutine holds the mutex while it waits for the disk, but never
+// One mutex, r.mu, guards a server's state. A goroutine holds the mutex while it waits for the disk, but never
 // while it waits for the network. So when a reply arrives, anything may have happened since the request.
 //
 // Three kinds of goroutine lock the mutex: the clock, one goroutine for each incoming request, and one for
@@ -39,9 +39,9 @@ const (
 
 // Raft is one server. Package net/rpc serves its exported methods.
 type Raft struct {
-	environment // supplies self, machine, persist, call and random
+	environment // supplies self, machine, mu, persist, call and random
 
-	mu sync.Mutex
+	_ sync.Mutex // makes go vet report a copy of the Raft, such as a receiver without its *
 
 	// Persistent state is "updated on stable storage before responding to RPCs".
 	currentTerm int
@@ -136,8 +136,7 @@ func (r *Raft) commit(index int) {
 		r.lastApplied++
 		entry := r.log.entry(r.lastApplied)
 		result := r.machine.apply(entry)
-		waiter, isAwaited := r.waiters[entryID{entry.Index, entry.Term}]
-		if isAwaited {
+		if waiter, isAwaited := r.waiters[entryID{entry.Index, entry.Term}]; isAwaited {
 			waiter <- result
 		}
 	}

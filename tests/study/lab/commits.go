@@ -8,13 +8,19 @@ import (
 // advanceCommitted applies the paper's rule to the disks. An entry is committed, with all entries before it, once a
 // majority has saved it in the term of that entry.
 func (w *world) advanceCommitted(t *termRecord) {
-	var stored []int
-	for _, member := range t.log.members() {
-		stored = append(stored, t.stored[member])
+	members := t.log.members()
+	w.commitThrough(t, t.storedOnMajority(members))
+	// A leader that sends before it saves may already count by a list of members that the lab has not seen yet.
+	mayAddMember := t.committed > 0 && slices.Equal(members, w.committedMembers())
+	if mayAddMember {
+		for _, newcomer := range without(w.nodes, w.members()) {
+			w.commitThrough(t, t.storedOnMajority(append(slices.Clone(members), newcomer.Member)))
+		}
 	}
-	slices.Sort(stored)
-	onMajority := stored[(len(stored)-1)/2]
-	t.committed = max(t.committed, min(onMajority, t.stored[t.leader.Member]))
+}
+
+func (w *world) commitThrough(t *termRecord, last int) {
+	t.committed = max(t.committed, last)
 	for index := len(w.committed) + 1; index <= t.committed; index++ {
 		if index <= t.log.Snapshot.LastIncludedIndex {
 			return // The snapshot has an uncommitted entry, which checkSnapshot reports.
@@ -29,6 +35,16 @@ func (w *world) advanceCommitted(t *termRecord) {
 	}
 }
 
+// storedOnMajority returns the last entry of the term that its leader and a majority have saved, or 0.
+func (t *termRecord) storedOnMajority(members []Member) int {
+	var stored []int
+	for _, member := range members {
+		stored = append(stored, t.stored[member])
+	}
+	slices.Sort(stored)
+	return min(stored[(len(stored)-1)/2], t.stored[t.leader.Member])
+}
+
 func (w *world) committedMembers() []Member { return Log{Entries: w.committed}.members() }
 
 // checkCommitted fails if a node does something with an index that is not committed.
@@ -37,31 +53,86 @@ func (w *world) checkCommitted(n *node, action string, index int) {
 		return
 	}
 	log := n.saved.Log
-	switch {
-	case index > log.last().index:
-		w.fail(n, "Commit only what is saved (Figure 2, State)", "%v %s %d, but its saved log ends with entry %v.%s",
-			n, action, index, log.last(), n.syncHint())
-	case index <= log.Snapshot.LastIncludedIndex:
+	if index <= log.Snapshot.LastIncludedIndex {
 		w.fail(n, "A snapshot has only committed entries (§7)", "%v %s %d, but only %d entries are committed.", n, action, index, len(w.committed))
-	case !w.isLeader(n):
-		w.fail(n, "A follower commits only what its leader has committed (Figure 2, AppendEntries 5)",
-			"%v %s %d, but only %d entries are committed.", n, action, index, len(w.committed))
+	}
+	if w.isLeader(n) {
+		w.failLeadersCommit(n, action, index)
+	}
+	w.checkLastNewEntry(n, index)
+	if index > log.last().index {
+		w.fail(n, commitSavedRule, "%v %s %d, but its saved log ends with entry %v.%s", n, action, index, log.last(), n.syncHint())
+	}
+	w.fail(n, "A follower commits only what its leader has committed (Figure 2, AppendEntries 5)",
+		"%v %s %d, but only %d entries are committed. It does not lead term %d, so only a LeaderCommit may raise its commitIndex.",
+		n, action, index, len(w.committed), n.saved.CurrentTerm)
+}
+
+const commitSavedRule = "Commit only what is saved (Figure 2, State)"
+
+// failLeadersCommit finds the rule that a leader has broken by committing an index too early.
+func (w *world) failLeadersCommit(n *node, action string, index int) {
+	log := n.saved.Log
+	t := w.term(n.saved.CurrentTerm)
+	hasSentUnsaved := t.stored[n.Member] == 0 && len(t.stored) > 0
+	if index > log.last().index || hasSentUnsaved {
+		w.failUnsavedCommit(n, action, index)
 	}
 	id := log.idAt(index)
-	var holders []Member
-	for _, member := range log.members() {
+	members := log.members()
+	holders := w.holders(members, id)
+	if id.term == n.saved.CurrentTerm || !isMajority(holders, members) {
+		w.fail(n, "Commit only what a majority has saved (Figure 2, Leaders)",
+			"%v %s %v. Of the members %v, only %v have saved it. Is the count wrong, or is a matchIndex too high?",
+			n, action, id, members, holders)
+	}
+	remark := ""
+	if len(holders) == len(members) {
+		remark = "\nEvery member has that entry, so this commit does no harm. But this lab allows only Figure 2's rule."
+	}
+	w.fail(n, "Count replicas only for entries of the current term (§5.4.2, Figure 8)",
+		"%v %s %v. A majority has that entry, but no majority has an entry of the leader's term %d. "+
+			"Is the check of the term missing, or is a matchIndex too high?%s", n, action, id, n.saved.CurrentTerm, remark)
+}
+
+// failUnsavedCommit judges a leader whose commit depends on an entry that it has not saved itself.
+func (w *world) failUnsavedCommit(n *node, action string, index int) {
+	log := n.saved.Log
+	unsaved := entryID{max(index, log.last().index+1), n.saved.CurrentTerm}
+	holders := w.holders(log.members(), unsaved)
+	if isMajority(holders, log.members()) {
+		w.fail(n, "A leader saves an entry before it commits it"+ofThisLab, "%v %s %d, although only its followers %v have saved entry %v. "+
+			"Thesis §10.2.1 allows that, but this lab requires the leader's own save too.%s", n, action, index, holders, unsaved, n.syncHint())
+	}
+	w.fail(n, commitSavedRule, "%v %s %d, but has not saved entry %v. Its saved log ends with entry %v.%s",
+		n, action, index, unsaved, log.last(), n.syncHint())
+}
+
+func isMajority(some, members []Member) bool { return len(some) > len(members)/2 }
+
+// holders returns the members that have saved an entry.
+func (w *world) holders(members []Member, id entryID) (holders []Member) {
+	for _, member := range members {
 		if w.nodeOf(member).saved.Log.has(id) {
 			holders = append(holders, member)
 		}
 	}
-	if len(holders) > len(log.members())/2 && id.term < n.saved.CurrentTerm {
-		w.fail(n, "Count replicas only for entries of the current term (§5.4.2, Figure 8)",
-			"%v %s %v. A majority has that entry, but no majority has an entry of the leader's term %d. "+
-				"Is the check of the term missing, or is a matchIndex too high?", n, action, id, n.saved.CurrentTerm)
+	return holders
+}
+
+// checkLastNewEntry runs when a follower has wrongly committed an index. It fails if a short request explains that.
+func (w *world) checkLastNewEntry(n *node, index int) {
+	c := n.process.lastShort
+	if c == nil || index <= c.lastNew() || index > c.LeaderCommit {
+		return
 	}
-	w.fail(n, "Commit only what a majority has saved (Figure 2, Leaders)",
-		"%v %s %v. Of the members %v, only %v have saved it. Is the count wrong, or is a matchIndex too high?",
-		n, action, id, log.members(), holders)
+	if c.isInvented {
+		c.handledAt = w.now() // The report then explains the invention, however late the entry is applied.
+		n.process.lastInvented = c
+	}
+	w.fail(n, "Commit at most through the last new entry (Figure 2, AppendEntries 5)",
+		"%v commits index %d after %v. That request proves only that the logs match through index %d. "+
+			"The later entries of %v may be left over from another leader.", n, index, c, c.lastNew(), n)
 }
 
 // OnApply judges an entry that the server applies. The server may skip entries without a command.
@@ -77,6 +148,7 @@ func (p *Process) OnApply(entry Entry) {
 		}
 		committed := w.committed[entry.Index-1]
 		if !entry.equals(committed) {
+			w.checkLastNewEntry(p.node, entry.Index)
 			w.fail(p.node, "State Machine Safety (Figure 3)", "%v applies %+v, but the committed entry is %+v. "+
 				"Has it committed beyond the entries that it has compared with the leader's?", p, entry, committed)
 		}

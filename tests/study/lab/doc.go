@@ -8,19 +8,20 @@
 //
 //   - run.go: the flags, the parts and the grade.
 //   - worker.go: the child processes, in which a panic or a hang ends only one seed.
+//   - watchdog.go: one seed, and the limits on its real time and its memory.
 //   - report.go, stacks.go: what a failure shows.
 //
 // These files simulate a cluster:
 //
 //   - world.go: the clock, the random choices and the nodes.
 //   - types.go: logs and messages, as the lab sees them.
-//   - process.go, files.go, network.go, clients.go: what surrounds a server.
-//   - faults.go: what goes wrong.
+//   - process.go, files.go, network.go, clients.go, mutex.go: what surrounds a server.
+//   - faults.go, staged.go, pauses.go, invented.go: what goes wrong.
 //
 // These files have the rules:
 //
 //   - messages.go: terms, and what a reply promises.
-//   - elections.go: votes, leaders and timers.
+//   - votes.go, elections.go, timers.go: how a leader is elected.
 //   - logs.go: saved states.
 //   - commits.go: what is committed, and what may be applied.
 //   - progress.go: what must happen after the faults.

@@ -119,46 +119,6 @@ func (w *world) crash(n *node) {
 	w.after(downtime, func() { w.boot(n) })
 }
 
-// stageComeback lets a leader lose its last entries to a successor, and then lead again. What it has learned about
-// its companion's log is then wrong.
-func (w *world) stageComeback(n, companion *node, random *rand.Rand) {
-	w.isolate(n, companion)
-	w.burst(n, random)
-	w.sleep(electionTime)
-	w.heal()
-	w.sleep(electionTime / 3)
-	w.milestone("for %v, the lab calls tick only on %v", electionTime, n)
-	w.favorite = n
-	w.sleep(electionTime)
-	w.favorite = nil
-}
-
-// stageStaleRead asks a deposed leader for a key that its successor has overwritten. Only then does the leader get
-// the replies to its last heartbeats, which seem to confirm it.
-func (w *world) stageStaleRead(n *node, random *rand.Rand) {
-	if w.part < logPart || !w.isLeader(n) {
-		return
-	}
-	w.heal()
-	w.milestone("the replies to %v are delayed", n)
-	n.replyGate = make(chan struct{})
-	w.sleep(200 * ms)
-	w.isolate(n)
-	w.sleep(electionTime)
-	send := func(op string, to *node) {
-		command := w.newCommand(random)
-		command.Op = op
-		command.Key = "x"
-		w.spawn(func() { w.submit(to, command) })
-		w.sleep(3 * w.weather.delay)
-	}
-	send("set", w.lastLeader)
-	send("get", n)
-	w.milestone("the delayed replies to %v arrive", n)
-	close(n.replyGate)
-	n.replyGate = nil
-}
-
 // harassNewLeader cuts off some leaders right after their election, when they have reached only some followers.
 func (w *world) harassNewLeader(n *node) {
 	random := w.random("new leader", n.ID)

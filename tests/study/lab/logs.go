@@ -14,14 +14,17 @@ type linkedEntry struct {
 func (w *world) onSave(n *node, state State) {
 	old := n.saved
 	n.saved = state
+	n.savedAt = w.now()
 	w.note(n, "%v saves %v", n, state)
+	w.checkSavedVote(n, old)
+	last := state.Log.last()
+	hasEntryOfTerm := last.term == state.CurrentTerm && last.term > 1 // Term 1 has the cluster's first entry, and no leader.
+	if hasEntryOfTerm && w.term(last.term).leader == nil {
+		w.settleVote(n, last.term) // The only member of a cluster wins without a message.
+	}
 	w.checkLogMatching(n)
 	w.checkDeletions(n, old.Log)
-	w.checkSavedVote(n, old)
-
-	// Term 1 has the cluster's first entry, and no leader.
-	last := state.Log.last()
-	if last.term == state.CurrentTerm && last.term > 1 {
+	if hasEntryOfTerm {
 		t := w.term(last.term)
 		if t.leader == nil {
 			w.onLeader(n, last.term)
@@ -94,7 +97,7 @@ func (w *world) checkMemberChange(n *node, t *termRecord) {
 	case !slices.Equal(before, w.snapshotThrough(t.committed).Members):
 		w.fail(n, rule, "%v adds %v before the list %v is committed.", n, added[0], before)
 	case w.nodeOf(added[0]).saved.CurrentTerm == 0:
-		w.fail(n, "Reach a server before you add it (thesis §4.2.1)",
+		w.fail(n, "Reach a server before you add it"+ofThisLab,
 			"%v adds %v, which no leader has reached. An unreachable member could block every majority.", n, added[0])
 	}
 	w.milestone("%v appends an entry that adds %v", n, added[0])

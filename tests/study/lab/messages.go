@@ -3,9 +3,10 @@ package lab
 import "slices"
 
 const (
-	savedRule     = "Save before you send (Figure 2, State)"
-	newerTermRule = "Adopt newer terms (Figure 2, All Servers)"
-	argumentsRule = "A request describes its sender (Figure 2, Arguments)"
+	saveBeforeReplyRule = "Save before you reply (Figure 2, State)"
+	saveBeforeCallRule  = "Save before you send a request" + ofThisLab
+	newerTermRule       = "Adopt newer terms (Figure 2, All Servers)"
+	argumentsRule       = "A request describes its sender (Figure 2, Arguments)"
 	// No server has a reason to give up on a call that returns within promptReply.
 	promptReply = 50 * ms
 )
@@ -14,16 +15,17 @@ const (
 func (w *world) onSend(c *call) {
 	n := c.from.node
 	if c.Term > n.saved.CurrentTerm {
-		w.fail(n, savedRule, "%v sends %v, but has saved only term %d.%s", n, c, n.saved.CurrentTerm, n.syncHint())
+		w.fail(n, saveBeforeCallRule, "%v sends %v, but has saved only term %d.%s", n, c, n.saved.CurrentTerm, n.syncHint())
 	}
 	if c.CandidateID != n.ID && c.LeaderID != n.ID {
 		w.fail(n, argumentsRule, "%v sends %v without its own ID.", n, c)
 	}
-	hadTime := w.now() > c.from.newerTermAt+2*tickInterval
+	hadTime := w.now() > max(c.from.newerTermAt, w.pausesEnd())+2*tickInterval
 	if hadTime && n.saved.CurrentTerm < c.from.newerTerm {
 		w.fail(n, newerTermRule, "%v sends %v, although a reply has told it of term %d at %.4fs.",
 			n, c, c.from.newerTerm, c.from.newerTermAt.Seconds())
 	}
+	w.settleVote(n, c.Term)
 	if c.method == requestVote {
 		w.checkCandidate(c)
 		return
@@ -38,7 +40,7 @@ func (w *world) onSend(c *call) {
 		w.fail(n, argumentsRule, "%v sends %v, whose entries do not begin right after PrevLogIndex.", n, c)
 	}
 	leaderLog := w.term(c.Term).log
-	if c.PrevLogIndex <= leaderLog.last().index && !leaderLog.has(entryID{c.PrevLogIndex, c.PrevLogTerm}) {
+	if c.PrevLogIndex <= leaderLog.last().index && !leaderLog.has(c.previous()) {
 		w.fail(n, argumentsRule, "%v sends %v, but its log in that term has entry %v.", n, c, leaderLog.idAt(c.PrevLogIndex))
 	}
 }
@@ -62,12 +64,16 @@ func (w *world) onRequest(c *call) {
 	if c.LeaderID != "" && c.Term >= c.to.saved.CurrentTerm {
 		c.to.process.timer.mayReset(w.now())
 		w.term(c.Term).hasHeardLeader[c.to] = true
+		if c.lastNew() < min(c.LeaderCommit, c.to.saved.Log.last().index) && c.to.saved.Log.has(c.previous()) {
+			c.to.process.lastShort = c
+		}
 	}
 }
 
 // onReply judges a reply as it leaves a server, which had saved the state before when the request arrived.
 func (w *world) onReply(c *call, r reply, before State) {
 	n := c.to
+	w.settleVote(n, c.Term)
 	w.checkTerms(c, r, before.CurrentTerm)
 	if r.VoteGranted {
 		w.onVoteGranted(c, before)
@@ -81,27 +87,30 @@ func (w *world) onReply(c *call, r reply, before State) {
 		return
 	}
 	if r.Success {
-		w.onConfirm(c, entryID{c.PrevLogIndex, c.PrevLogTerm})
+		w.interruptApplying(c)
+		w.onConfirm(c, c.previous())
 		for _, entry := range c.Entries {
 			w.onConfirm(c, entry.id())
 		}
 	}
 }
 
-// checkTerms lets a server ignore a candidate's newer term, as §6 does.
+// checkTerms lets a server ignore a candidate's newer term, as §6 does. The term in a reply matters only to a
+// caller that is out of date, so any other reply may have an older term.
 func (w *world) checkTerms(c *call, r reply, termBefore int) {
 	n := c.to
 	isAccepted := r.Success || r.VoteGranted
 	mustAdopt := isAccepted || c.method != requestVote
+	isOutdated := c.Term < termBefore
 	switch {
 	case r.Term > n.saved.CurrentTerm:
-		w.fail(n, savedRule, "%v replies in term %d, but has saved only term %d.%s", n, r.Term, n.saved.CurrentTerm, n.syncHint())
-	case isAccepted && c.Term < termBefore:
+		w.fail(n, saveBeforeReplyRule, "%v replies in term %d, but has saved only term %d.%s", n, r.Term, n.saved.CurrentTerm, n.syncHint())
+	case isOutdated && isAccepted:
 		w.fail(n, "Reject older terms (§5.1)", "%v has saved term %d, but accepts %v.", n, termBefore, c)
-	case r.Term < termBefore:
+	case isOutdated && r.Term < termBefore:
 		w.fail(n, "A reply has the current term (Figure 2, Results)", "%v has saved term %d, but replies with term %d.", n, termBefore, r.Term)
-	case mustAdopt && r.Term < c.Term:
-		w.fail(n, newerTermRule, "%v replies to %v with the older term %d.", n, c, r.Term)
+	case mustAdopt && n.saved.CurrentTerm < c.Term:
+		w.fail(n, newerTermRule, "%v replies to %v, but has saved only term %d.%s", n, c, n.saved.CurrentTerm, n.syncHint())
 	}
 }
 

@@ -2,9 +2,8 @@ package lab
 
 import (
 	"flag"
-	"os"
-	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -14,48 +13,51 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var mutantsFlag = flag.Bool("mutants", false, "run the lab on edits of mini, which takes minutes")
+var mutantsFlag = flag.Bool("mutants", false, "run the lab on edits of two solutions, which takes minutes")
 
-func loadMutants(t *testing.T, folder string) []mutant.Mutant {
+func needsMutantsFlag(t *testing.T) {
 	if !*mutantsFlag {
 		t.Skip("needs -mutants")
 	}
-	t.Chdir("../../..")
-	mutants, err := mutant.Load(folder, nil)
-	require.NoError(t, err)
-	return mutants
 }
 
-func runLab(t *testing.T, m mutant.Mutant, flags ...string) (output string, err error) {
-	overlay, err := m.Overlay()
-	require.NoError(t, err)
-	defer os.RemoveAll(overlay)
-	test := exec.Command("go", "test", "-C", "cmd/mini", "-vet=off", "-overlay", filepath.Join(overlay, "overlay.json"), "-run=TestLab")
-	test.Args = append(test.Args, flags...)
-	out, err := test.CombinedOutput()
-	return string(out), err
+// loadMutants returns the edits of mini and of the second solution that are in a subfolder of their catalogs.
+func loadMutants(t *testing.T, subfolder string) (all []mutant.Mutant) {
+	needsMutantsFlag(t)
+	for _, catalog := range []string{"tests/mutants/lab", "tests/mutants/lab/second"} {
+		mutants, err := mutant.Load(filepath.Join(root, catalog, subfolder), nil)
+		require.NoError(t, err)
+		all = append(all, mutants...)
+	}
+	return all
 }
 
 // A mutant's name begins with the part that must find it, and its line "Seen:" has a piece of the lab's output.
 func TestLabFailsWrongRafts(t *testing.T) {
-	for _, m := range loadMutants(t, "tests/mutants/lab") {
+	mutants := loadMutants(t, ".")
+	h := newHandout(t)
+	for _, m := range mutants {
 		t.Run(m.Name, func(t *testing.T) {
+			h.solveWith(t, m)
 			part, _, _ := strings.Cut(m.Name, "-")
 
-			output, err := runLab(t, m, "-part="+part, "-seeds=2000")
+			output, err := h.run("test", "-vet=off", "-part="+part)
 
 			assert.Error(t, err)
 			assert.Contains(t, output, m.Seen)
-			headline, _, _ := strings.Cut(output, "\n")
-			t.Log(headline, verdictLines.FindString(output))
+			t.Log(regexp.MustCompile(`(?m)^(Broken rule|To repeat it).*`).FindAllString(output, -1))
 		})
 	}
 }
 
 func TestLabPassesCorrectRafts(t *testing.T) {
-	for _, m := range loadMutants(t, "tests/mutants/lab/correct") {
+	mutants := loadMutants(t, "correct")
+	h := newHandout(t)
+	for _, m := range mutants {
 		t.Run(m.Name, func(t *testing.T) {
-			output, err := runLab(t, m, "-seeds=50")
+			h.solveWith(t, m)
+
+			output, err := h.run("test", "-vet=off", "-seeds=50")
 
 			assert.NoError(t, err, output)
 		})

@@ -35,6 +35,10 @@ type call struct {
 	sentAt    time.Duration
 	random    *rand.Rand
 	hasFailed bool
+	// isInvented says that the lab has made up this request.
+	isInvented bool
+	// handledAt is when the receiver's method has returned, or 0 until then.
+	handledAt time.Duration
 }
 
 // isRaft reports whether the call is one of the paper's three RPCs.
@@ -52,6 +56,7 @@ func (c *call) String() string {
 
 // Call runs a method of another server. The calls of a dead process never return.
 func (p *Process) Call(to Member, method string, args, result any) error {
+	p.Mutex.beforeWait("waits in r.call", "before r.call")
 	var err error
 	isAlive := false
 	p.observe(func() {
@@ -85,7 +90,7 @@ func (p *Process) newCall(to Member, method string, args any) *call {
 	case c.to == nil:
 		w.fail(p.node, callRule, "%v calls %#v, which is no server. Pass a whole Member from the log, or from AddServer.", p, to)
 	case w.calls > maxCalls:
-		w.fail(p.node, "Calls must not multiply", "the servers have made %d calls. Does each reply cause further calls?", maxCalls)
+		w.fail(p.node, "Calls must not multiply"+ofThisLab, "the servers have made %d calls. Does each reply cause further calls?", maxCalls)
 	}
 	c.args = reflect.New(p.method(method).Type().In(0))
 	w.transmit(p.node, args, c.args.Interface())
@@ -114,12 +119,13 @@ func (w *world) transmit(n *node, from, to any) {
 func (w *world) exchange(c *call, args, result any) error {
 	if c.isRaft() {
 		w.onSend(c)
-		w.duplicate(c, args)
+		w.duplicate(c)
 		defer w.checkUnchanged(c, args)
 	}
 	if !w.travel(link{c.from.node, c.to}, c.random) {
 		return w.timeOut(c)
 	}
+	w.overtake(c)
 	answer, err := w.deliver(c)
 	if err == errNoReply || !w.travel(link{c.to, c.from.node}, c.random) {
 		return w.timeOut(c)
@@ -165,6 +171,10 @@ func (w *world) deliver(c *call) (reflect.Value, error) {
 	if !p.isUp() {
 		return reflect.Value{}, errNoReply
 	}
+	if c.isInvented {
+		w.note(c.to, "the lab invents the next request, which a correct %v could have sent at %.4fs", c.from, c.sentAt.Seconds())
+		p.lastInvented = c
+	}
 	w.note(c.to, "%v gets %v from %v", c.to, c, c.from)
 	before := c.to.saved
 	method := p.method(c.method)
@@ -178,6 +188,7 @@ func (w *world) deliver(c *call) (reflect.Value, error) {
 		w.note(c.to, "%v has not replied to %v within %v", c.to, c, callTimeout)
 		return reflect.Value{}, errNoReply
 	}
+	c.handledAt = w.now()
 	if p.isDead {
 		return reflect.Value{}, errNoReply
 	}
@@ -212,27 +223,4 @@ func (w *world) holdReply(c *call) {
 	}
 	w.waitFor(worstMoment, 2*callTimeout)
 	w.sleep(upTo(c.random, w.weather.delay))
-}
-
-// duplicate delivers some requests a second time, and drops the reply. It turns an AppendEntries into another request
-// that a correct leader could have sent: one with fewer entries, or a snapshot of committed entries.
-func (w *world) duplicate(original *call, args any) {
-	if !chance(original.random, w.weather.duplicated) {
-		return
-	}
-	random := original.randomFor("duplicate")
-	c := original.from.newCall(original.to.Member, original.method, args)
-	if w.part == snapshotsPart && c.LeaderCommit > 0 && chance(random, 0.1) {
-		snapshot := w.snapshotThrough(max(1, c.LeaderCommit-random.IntN(3)))
-		c = c.from.newCall(c.to.Member, installSnapshot, request{Term: c.Term, LeaderID: c.LeaderID, Snapshot: snapshot})
-	} else if len(c.Entries) > 0 {
-		c.Entries = c.Entries[:random.IntN(len(c.Entries)+1)]
-		reflect.Indirect(c.args.Elem()).FieldByName("Entries").SetLen(len(c.Entries))
-	}
-	w.after(upTo(random, pick(random, ms, 200*ms, callTimeout)), func() {
-		if w.travel(link{c.from.node, c.to}, random) && c.to.process.isUp() {
-			w.note(c.to, "the lab invents the next request, which a correct %v could have sent at %.4fs", c.from, c.sentAt.Seconds())
-			_, _ = w.deliver(c) // Nobody waits for the reply.
-		}
-	})
 }

@@ -2,7 +2,6 @@ package lab
 
 import (
 	"math/rand/v2"
-	"runtime/debug"
 	"slices"
 	"time"
 )
@@ -25,6 +24,7 @@ type Server struct {
 type Process struct {
 	*node
 	Random *rand.Rand
+	Mutex  *Mutex
 	// FirstState is the state of a node that has never run.
 	FirstState State
 	// HasFiles says that the server must save its state in files, and not with Persist.
@@ -39,6 +39,9 @@ type Process struct {
 	timer           electionTimer
 	newerTerm       int // the term of a reply that must end the server's term
 	newerTermAt     time.Duration
+	// These requests explain some failures.
+	lastInvented *call
+	lastShort    *call // Its LeaderCommit and the server's log both reach beyond its last entry.
 }
 
 // isUp reports whether the process has finished its start, and is still alive.
@@ -47,6 +50,7 @@ func (p *Process) isUp() bool { return p != nil && !p.isDead && p.server.Receive
 // boot starts a process, as the program's main function does.
 func (w *world) boot(n *node) {
 	p := &Process{node: n, w: w, Random: w.random("server", n.ID), HasFiles: w.part >= crashesPart}
+	p.Mutex = newMutex(p)
 	if n.contact == nil {
 		p.FirstState = State{CurrentTerm: 1, Log: Log{Entries: w.committed[:1]}}
 	}
@@ -64,6 +68,7 @@ func (w *world) boot(n *node) {
 	p.timer.mayReset(w.now())
 	var server Server
 	p.enterWithin(briefTime, "newRaft", func() { server = w.start(p) })
+	w.settleVote(n, n.saved.CurrentTerm)
 	p.server = server
 	random := w.random("boot", n.ID)
 	w.after(upTo(random, tickInterval), p.runClock)
@@ -73,7 +78,7 @@ func (w *world) boot(n *node) {
 func (p *Process) runClock() {
 	w := p.w
 	for !p.isDead {
-		w.lastTick = w.now()
+		w.lastTick.Store(int64(w.now()))
 		w.checkTimerFires(p)
 		if w.favorite == nil || w.favorite == p.node {
 			p.enterWithin(briefTime, "tick", p.server.Tick)
@@ -124,7 +129,7 @@ func (p *Process) enter(f func()) {
 	defer func() {
 		problem := recover()
 		if problem != nil {
-			p.w.fail(p.node, "A server must not panic", "%v panics: %v\n%s", p, problem, p.w.ownFrames(string(debug.Stack())))
+			p.w.fail(p.node, crashRule, "%v panics: %v\n%v", p, problem, p.w.ownFrames(callers(allFrames)))
 		}
 	}()
 	p.w.unlocked(f)
@@ -132,9 +137,9 @@ func (p *Process) enter(f func()) {
 
 // enterWithin fails the seed unless the server's function returns in time.
 func (p *Process) enterWithin(limit time.Duration, name string, f func()) {
-	alarm := time.AfterFunc(limit, func() {
+	alarm := time.AfterFunc(p.w.untilPausesEnd()+limit, func() {
 		p.observe(func() {
-			p.w.fail(p.node, "A server must not block", "%s has not returned on %v for %v.\n%s", name, p, limit, p.w.stacks())
+			p.w.fail(p.node, "A server must not block"+ofThisLab, "%s has not returned on %v for %v.\n%s", name, p, limit, p.w.describeGoroutines())
 		})
 	})
 	defer alarm.Stop()

@@ -110,13 +110,13 @@ func (w *world) checkCompaction() {
 	large := w.visible
 	for _, n := range w.members() {
 		complaint := fmt.Sprintf("%v has saved no snapshot through entry %d, although its entries exceed %d bytes.", n, large, maxLogBytes)
-		w.await(n, "A snapshot replaces the applied entries (§7)", complaint, func() bool {
+		w.await(n, "Take a snapshot after 4096 bytes"+ofThisLab, complaint, func() bool {
 			return !slices.ContainsFunc(n.saved.Log.Entries, isLarge) && n.saved.Log.last().index >= large
 		})
 	}
 }
 
-const namesakeRule = "Each member has a name of its own (the instructions, part 4)"
+const namesakeRule = "Each member has a name of its own" + ofThisLab
 
 // namesake is node1 after it has lost its file.
 func (w *world) namesake() Member {

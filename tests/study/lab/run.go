@@ -3,7 +3,6 @@ package lab
 import (
 	"flag"
 	"fmt"
-	"os"
 	"path"
 	"runtime"
 	"sync"
@@ -56,7 +55,7 @@ func Run(t *testing.T, start func(*Process) Server) {
 		t.Fatal("-seed needs a -part, as in: go test -part 2 -seed 7")
 	case *seedFlag != 0:
 		runSeed(t, subject, part(*partFlag), *seedFlag)
-	case os.Getenv(workerVariable) != "":
+	case isWorker():
 		work(t, subject)
 	default:
 		runParts(t)
@@ -64,13 +63,16 @@ func Run(t *testing.T, start func(*Process) Server) {
 }
 
 func runParts(t *testing.T) {
+	var locking lockingCoverage
+	defer locking.print()
 	for p := electionsPart; p <= snapshotsPart; p++ {
 		if *partFlag != 0 && part(*partFlag) != p {
 			continue
 		}
 		result := runPart(p)
+		locking.add(result.passed)
 		if result.failed == 0 {
-			fmt.Printf("%v: %d of %d seeds pass (100%%).\n", p, result.passed, result.passed)
+			fmt.Printf("%v: %d of %d seeds pass (100%%).\n", p, len(result.passed), len(result.passed))
 			continue
 		}
 		t.Fail()
@@ -79,6 +81,30 @@ func runParts(t *testing.T) {
 			return
 		}
 		printGrade(p, result)
+	}
+}
+
+// lockingCoverage counts the passing seeds in which the lab could not check the locking.
+type lockingCoverage struct{ seeds, withoutMutex, withLostPauses int }
+
+func (c *lockingCoverage) add(passed []result) {
+	for _, r := range passed {
+		c.seeds++
+		if !r.UsesMutex {
+			c.withoutMutex++
+		} else if r.HasLostPauses {
+			c.withLostPauses++
+		}
+	}
+}
+
+func (c *lockingCoverage) print() {
+	switch {
+	case c.seeds > 0 && c.withoutMutex == c.seeds:
+		fmt.Println("Not checked: what can happen between an Unlock and the next Lock, because your Raft does not use the environment's r.mu.")
+	case c.withLostPauses > 0:
+		fmt.Printf("Not checked in %d seeds: what can happen between an Unlock and the next Lock, because a second mutex prevents pauses.\n",
+			c.withLostPauses)
 	}
 }
 
@@ -94,24 +120,25 @@ func seedCount() int {
 
 // tally counts the seeds of one part.
 type tally struct {
-	mu                    sync.Mutex
-	passed, failed, hangs int
-	first                 *failure // of the lowest seed
+	mu            sync.Mutex
+	passed        []result
+	failed, hangs int
+	first         *result // the failure of the lowest seed
 }
 
-func (t *tally) add(passed int, f *failure) {
+func (t *tally) add(r result) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.passed += passed
-	if f == nil {
+	if r.hasPassed() {
+		t.passed = append(t.passed, r)
 		return
 	}
 	t.failed++
-	if f.isHang() {
+	if r.Rule == hangRule {
 		t.hangs++
 	}
-	if t.first == nil || f.seed < t.first.seed {
-		t.first = f
+	if t.first == nil || r.Seed < t.first.Seed {
+		t.first = &r
 	}
 }
 
@@ -122,7 +149,7 @@ func (t *tally) needs(seed int) bool {
 	if *gradeFlag {
 		return t.hangs < maxHangs
 	}
-	return t.first == nil || seed < t.first.seed
+	return t.first == nil || seed < t.first.Seed
 }
 
 // runPart runs one batch of seeds on each core at a time.
@@ -145,16 +172,18 @@ func runPart(p part) *tally {
 // runBatch starts another worker after each failure, because a failure ends its worker.
 func runBatch(p part, seed, end int, result *tally) {
 	for seed < end && result.needs(seed) {
-		passed, failure := runWorker(p, seed, end-seed)
-		result.add(passed, failure)
-		seed += passed + 1
+		for _, r := range runWorker(p, seed, end-seed) {
+			result.add(r)
+			seed++
+		}
 	}
 }
 
 func printGrade(p part, result *tally) {
-	total := result.passed + result.failed
-	perMille := 1000 * result.passed / total // Rounding down reserves 100% for a part without a failure.
-	fmt.Printf("%v: %d of %d seeds pass (%.1f%%).\n", p, result.passed, total, float64(perMille)/10)
+	passed := len(result.passed)
+	total := passed + result.failed
+	perMille := 1000 * passed / total // Rounding down reserves 100% for a part without a failure.
+	fmt.Printf("%v: %d of %d seeds pass (%.1f%%).\n", p, passed, total, float64(perMille)/10)
 	if total < seedCount() {
 		fmt.Printf("  The other seeds were left out, because %d seeds hung.\n", result.hangs)
 	}
@@ -167,14 +196,14 @@ Draw random numbers from r.random, and not from the functions of math/rand. The 
 a select with several ready cases, and -race also vary. Until then, add -count 50 to the command.
 `
 
-func printFailure(p part, f failure) {
-	fmt.Printf("%v fails with seed %d.\n\n%s\nTo repeat it: %s\n", p, f.seed, f.output, f.command(p))
+func printFailure(p part, r result) {
+	fmt.Printf("%v fails with seed %d.\n\n%s\nTo repeat it: %s\n", p, r.Seed, r.Report, r.command(p))
 	fmt.Println("Add -v to see the events of all nodes, and the output of log.Printf.")
-	if f.isHang() {
-		return // Another hang is not worth the student's wait.
+	if r.Rule == hangRule || r.Rule == memoryRule {
+		return // The real time decides when such a seed ends.
 	}
-	_, again := runWorker(p, f.seed, 1)
-	if again == nil || again.verdict() != f.verdict() {
+	again := runWorker(p, r.Seed, 1)[0]
+	if again.Rule != r.Rule || again.Explanation != r.Explanation {
 		fmt.Print(unrepeatableHelp)
 	}
 }

@@ -62,6 +62,11 @@ type request struct {
 	Snapshot                  Snapshot
 }
 
+func (r request) previous() entryID { return entryID{r.PrevLogIndex, r.PrevLogTerm} }
+
+// lastNew is Figure 2's "index of last new entry".
+func (r request) lastNew() int { return r.PrevLogIndex + len(r.Entries) }
+
 // reply has the results of the paper's three RPCs.
 type reply struct {
 	Term                 int
@@ -125,6 +130,9 @@ func (l Log) has(id entryID) bool {
 	}
 	return id.index <= l.last().index && l.idAt(id.index) == id
 }
+
+// conflictsWith reports whether the log has another entry at the same index.
+func (l Log) conflictsWith(id entryID) bool { return id.index <= l.last().index && !l.has(id) }
 
 func (l Log) members() []Member {
 	for _, entry := range slices.Backward(l.Entries) {

@@ -1,117 +1,149 @@
 package lab
 
 // A Raft has no method that stops it, and its goroutines may panic or hang. So the seeds run in workers, which
-// are child processes of the test. A worker prints passedLine after each seed, and exits at its first failure.
+// are child processes of the test. A worker exits at its first failure.
+//
+// A worker appends each seed's result to a file. So nothing that a server prints can pass for a result.
 
 import (
+	"bytes"
+	"encoding/json"
+	"flag"
 	"fmt"
-	"io"
-	"log"
 	"os"
 	"os/exec"
 	"regexp"
 	"runtime"
-	"runtime/debug"
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
 )
 
-const (
-	workerVariable = "RAFT_LAB_WORKER"
-	passedLine     = "lab: the seed has passed\n"
-)
+// workerVariable names the file for a worker's results.
+const workerVariable = "RAFT_LAB_WORKER"
 
-// failure is what a worker has printed for its last seed.
-type failure struct {
-	seed   int
-	output string
+// result is the outcome of one seed.
+type result struct {
+	Seed int
+	// Rule is the broken rule, or "" if the seed has passed.
+	Rule        string
+	Explanation string
+	// Report is all that a failure prints.
+	Report string
+	// UsesMutex says that a server has locked the mutex of its environment.
+	UsesMutex     bool
+	HasLostPauses bool
 }
 
-var verdictLines = regexp.MustCompile(`(?m)^(Broken rule: .*\n.*|panic: .*)`)
+const (
+	raceRule  = "No data races (the Go memory model)"
+	crashRule = "A server must not crash" + ofThisLab
+)
 
-func (f failure) verdict() string { return verdictLines.FindString(f.output) }
-func (f failure) isHang() bool    { return strings.Contains(f.verdict(), hangRule) }
+func (r result) hasPassed() bool { return r.Rule == "" }
 
-func (f failure) command(p part) string {
-	command := fmt.Sprintf("go test -part %d -seed %d", int(p), f.seed)
-	if strings.Contains(f.output, "WARNING: DATA RACE") {
+// command repeats the seed.
+func (r result) command(p part) string {
+	command := fmt.Sprintf("go test -part %d -seed %d", int(p), r.Seed)
+	if r.Rule == raceRule {
 		command += " -race"
 	}
 	return command
 }
 
-// runWorker returns how many seeds have passed in a row, and the failure of the next seed, if any.
-func runWorker(p part, from, count int) (passed int, f *failure) {
+// work runs in the worker. It stops early once the finished seeds keep much memory or many goroutines, which
+// would count against the later seeds.
+func work(t *testing.T, subject program) {
+	for k := range *seedsFlag {
+		sendResult(runSeed(t, subject, part(*partFlag), *fromFlag+k))
+		if usedMemory() > maxMemory/2 || runtime.NumGoroutine() > maxGoroutines/5 {
+			return
+		}
+	}
+}
+
+func isWorker() bool { return os.Getenv(workerVariable) != "" }
+
+func sendResult(r result) {
+	file, err := os.OpenFile(os.Getenv(workerVariable), os.O_WRONLY|os.O_APPEND, 0)
+	check(err)
+	check(json.NewEncoder(file).Encode(r))
+	check(file.Close())
+}
+
+// runWorker returns the results of one or more seeds in a row, and at most count. Only the last can be a failure.
+func runWorker(p part, from, count int) []result {
+	file, err := os.CreateTemp("", "raft-lab")
+	check(err)
+	defer os.Remove(file.Name())
+	defer file.Close()
 	worker := exec.Command(os.Args[0], "-test.run=^TestLab$",
 		fmt.Sprint("-part=", int(p)), fmt.Sprint("-from=", from), fmt.Sprint("-seeds=", count),
 		fmt.Sprint("-events=", *eventsFlag), fmt.Sprint("-hang=", *hangFlag))
-	worker.Env = append(os.Environ(), workerVariable+"=1", "GORACE=halt_on_error=1 atexit_sleep_ms=0")
-	output, err := worker.CombinedOutput()
-	outputs := strings.Split(string(output), passedLine)
-	passed = len(outputs) - 1
-	if passed == count {
-		return passed, nil
+	if testing.CoverMode() != "" { // go test adds up the counters of all processes that write to this folder.
+		worker.Args = append(worker.Args, "-test.gocoverdir="+flag.Lookup("test.gocoverdir").Value.String())
 	}
-	f = &failure{seed: from + passed, output: outputs[passed]}
-	if f.verdict() == "" {
-		f.output += fmt.Sprintf("The seed's process has ended early: %v\n", err)
+	worker.Env = append(os.Environ(), workerVariable+"="+file.Name(), "GORACE=halt_on_error=1 atexit_sleep_ms=0")
+	output := &lastWords{}
+	worker.Stdout = output
+	worker.Stderr = output
+	exitError := worker.Run()
+
+	var results []result
+	for decoder := json.NewDecoder(file); decoder.More(); {
+		var r result
+		check(decoder.Decode(&r))
+		results = append(results, r)
+		if !r.hasPassed() {
+			return results
+		}
 	}
-	return passed, f
+	if exitError == nil && len(results) > 0 {
+		return results
+	}
+	results = results[:min(len(results), count-1)] // A worker that fails after its last seed fails that seed.
+	return append(results, crashResult(from+len(results), string(output.text), exitError))
 }
 
-func work(t *testing.T, subject program) {
-	for k := range *seedsFlag {
-		runSeed(t, subject, part(*partFlag), *fromFlag+k)
-		fmt.Print(passedLine)
+// crashResult describes a worker that has ended without a verdict.
+func crashResult(seed int, output string, exitError error) result {
+	r := result{Seed: seed, Rule: crashRule, Report: output}
+	r.Explanation, _, _ = strings.Cut(output, "\n")
+	if strings.HasPrefix(output, "WARNING: DATA RACE") {
+		r.Rule = raceRule
+	} else if !crashStart.MatchString(output) {
+		r.Explanation = fmt.Sprintf("The seed's process has ended early: %v", exitError)
+		r.Report += r.Explanation + "\n"
 	}
+	return r
 }
 
-// runSeed returns only if the seed passes.
-func runSeed(t *testing.T, subject program, p part, seed int) {
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // On one thread, goroutines run in a repeatable order.
-	debug.SetGCPercent(400)
-	log.SetFlags(log.Lshortfile)
-	if !testing.Verbose() {
-		log.SetOutput(io.Discard)
-	}
-	w := &world{program: subject, part: p, seed: seed}
-	done := make(chan struct{})
-	defer close(done)
-	if *hangFlag > 0 {
-		go w.watch(done)
-	}
-	defer func() {
-		// The servers' goroutines never end, which synctest reports.
-		problem := recover()
-		if problem != nil && !strings.Contains(fmt.Sprint(problem), "blocked goroutines remain") {
-			panic(problem)
-		}
-	}()
-	synctest.Test(t, func(*testing.T) { w.run() })
+var crashStart = regexp.MustCompile(`(?m)^(panic: |fatal error: |WARNING: DATA RACE)`)
+
+// lastWords keeps the beginning of Go's report of a crash, or else the end of the output. A server may print
+// without end.
+type lastWords struct {
+	text     []byte
+	hasCrash bool
 }
 
-// watch runs in real time, because virtual time stands still while a goroutine runs or waits for a mutex. It counts
-// its own turns, so that a suspended machine does not look like a hang.
-func (w *world) watch(done <-chan struct{}) {
-	const interval = 100 * time.Millisecond
-	var seen, stillFor time.Duration
-	for {
-		select {
-		case <-done:
-			return
-		case <-time.After(interval):
-		}
-		w.mu.Lock()
-		stillFor += interval
-		if w.lastTick != seen {
-			seen = w.lastTick
-			stillFor = 0
-		}
-		if stillFor >= *hangFlag {
-			w.exit(w.lastTick, nil, hangRule, hangHelp+w.stacks())
-		}
-		w.mu.Unlock()
+func (l *lastWords) Write(data []byte) (int, error) {
+	const maxCrashBytes, maxOtherBytes = 16 << 10, 1 << 10
+	l.text = append(l.text, data...)
+	if start := crashStart.FindIndex(l.text); start != nil && !l.hasCrash {
+		l.hasCrash = true
+		l.text = l.text[start[0]:]
+	}
+	if l.hasCrash {
+		l.text = l.text[:min(len(l.text), maxCrashBytes)]
+	} else {
+		l.text = bytes.Clone(l.text[max(0, len(l.text)-maxOtherBytes):])
+	}
+	return len(data), nil
+}
+
+// check ends the test after an error that is no fault of the servers.
+func check(err error) {
+	if err != nil {
+		panic(fmt.Sprint("the lab cannot continue: ", err))
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -23,11 +24,14 @@ type world struct {
 	program
 	part part
 	seed int
+	// These fields do not change once the servers run, so they need no mutex.
+	began       time.Time
+	pausedShare float64 // of the Locks, Unlocks and calls
+
+	lastTick atomic.Int64 // tells the watchdog that simulated time passes
 
 	// Each goroutine of the lab holds mu, except while it waits or is inside a server.
 	mu           sync.Mutex
-	began        time.Time
-	lastTick     time.Duration
 	weather      weather
 	nodes        []*node
 	isCut        map[link]bool
@@ -39,13 +43,14 @@ type world struct {
 	events       []event
 
 	// The rules know the following, although no single server does.
-	terms      map[int]*termRecord
-	lastLeader *node
-	entries    map[entryID]linkedEntry // all that any node has saved
-	committed  []Entry
-	indexOf    map[Command]int // for each committed command
-	proposedAt map[Command]*node
-	visible    int // the last entry that was applied or acknowledged
+	terms       map[int]*termRecord
+	lastLeader  *node
+	nextVictory chan struct{}           // is closed when any node next wins an election
+	entries     map[entryID]linkedEntry // all that any node has saved
+	committed   []Entry
+	indexOf     map[Command]int // for each committed command
+	proposedAt  map[Command]*node
+	visible     int // the last entry that was applied or acknowledged
 }
 
 // weather differs from seed to seed, because each bug has conditions under which it shows.
@@ -63,7 +68,9 @@ type node struct {
 	process *Process
 	// files is the directory that a process sees, and durableFiles is the directory as of its last sync.
 	files, durableFiles map[string]*file
-	saved               State         // what would survive a power loss now
+	saved               State // what would survive a power loss now
+	savedAt             time.Duration
+	hasUnsettledVote    bool          // see votes.go
 	termBegan           time.Duration // when the saved term last changed
 	contact             *node         // the node that --join names, or nil
 	dropsJoinFlag       bool          // The node restarts without --join.
@@ -77,25 +84,43 @@ type node struct {
 	nextElection, nextVictory chan struct{}
 }
 
+func newWorld(subject program, p part, seed int) *world {
+	return &world{
+		program:    subject,
+		part:       p,
+		seed:       seed,
+		isCut:      map[link]bool{},
+		terms:      map[int]*termRecord{},
+		entries:    map[entryID]linkedEntry{},
+		indexOf:    map[Command]int{},
+		proposedAt: map[Command]*node{},
+	}
+}
+
 func (w *world) run() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.began = time.Now()
-	w.isCut = map[link]bool{}
-	w.terms = map[int]*termRecord{}
-	w.entries = map[entryID]linkedEntry{}
-	w.indexOf = map[Command]int{}
-	w.proposedAt = map[Command]*node{}
+	w.nextVictory = make(chan struct{})
 	w.drawWeather()
 	w.createNodes()
 	for _, n := range w.nodes {
 		w.boot(n)
 	}
+	w.stageOpening()
 	if w.part >= logPart {
 		w.spawn(w.runClients)
 	}
 	w.injectFaults()
 	w.checkProgress()
+}
+
+// result describes a run that has passed.
+func (w *world) result() result {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.events = nil // The servers' goroutines keep the world from being collected.
+	return result{Seed: w.seed, UsesMutex: w.nodes[0].process.Mutex.isUsed.Load()}
 }
 
 func (w *world) drawWeather() {
@@ -197,9 +222,12 @@ func (w *world) after(delay time.Duration, f func()) {
 
 // random returns numbers that depend only on the seed, the time and the purpose. So the order in which Go runs
 // the goroutines of one instant rarely matters.
-func (w *world) random(purpose ...string) *rand.Rand {
+func (w *world) random(purpose ...string) *rand.Rand { return w.randomAt(w.now(), purpose...) }
+
+// randomAt does without package fmt, whose pool of buffers would hide races from the race detector.
+func (w *world) randomAt(now time.Duration, purpose ...string) *rand.Rand {
 	hash := fnv.New64a()
-	for _, number := range []int64{int64(w.seed), int64(w.part), int64(w.now())} {
+	for _, number := range []int64{int64(w.seed), int64(w.part), int64(now)} {
 		hash.Write(binary.AppendVarint(nil, number))
 	}
 	hash.Write([]byte(strings.Join(purpose, " ")))

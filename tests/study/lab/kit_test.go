@@ -1,0 +1,71 @@
+package lab
+
+// The lab's tests use it as a student does: in a fresh handout, and through the go command.
+
+import (
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"testing"
+
+	"dbdb/tests/mutants/mutant"
+
+	"github.com/stretchr/testify/require"
+)
+
+// root is the project's root. It is absolute, because the tests change their working directory.
+var root, _ = filepath.Abs("../../..")
+
+// These folders have a solution each.
+const (
+	mini           = "cmd/mini"
+	secondSolution = "tests/study/lab/testdata/second"
+)
+
+// handout is a student's folder.
+type handout string
+
+func newHandout(t *testing.T) handout {
+	t.Chdir(root)
+	dir := t.TempDir()
+	output, err := exec.Command("go", "run", "./tests/study/lab/handout", dir).CombinedOutput()
+	require.NoError(t, err, string(output))
+	return handout(dir)
+}
+
+// solve copies the student's files from a solution, with a mutant's edits.
+func (h handout) solve(t *testing.T, solution string, m mutant.Mutant) {
+	sources := []string{path.Join(mini, "log.go")} // One mutant edits this given file.
+	for _, name := range []string{"raft.go", "disk.go", "snapshot.go", "members.go"} {
+		sources = append(sources, path.Join(solution, name))
+	}
+	for _, source := range sources {
+		_, text, err := m.Apply(source)
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(filepath.Join(string(h), path.Base(source)), []byte(text), 0o644))
+	}
+}
+
+// solveWith takes the solution that a mutant edits.
+func (h handout) solveWith(t *testing.T, m mutant.Mutant) { h.solve(t, path.Dir(m.Edits[0].File), m) }
+
+func findMutant(t *testing.T, name string) mutant.Mutant {
+	found, err := mutant.Load(filepath.Join(root, "tests/mutants/lab"), []string{name})
+	require.NoError(t, err)
+	return found[0]
+}
+
+// editOfMini replaces some code in a function of raft.go, or in the whole file if the function is "".
+func editOfMini(function, find, replace string) mutant.Mutant {
+	return mutant.Mutant{Edits: []mutant.Edit{{File: mini + "/raft.go", Func: function, Find: find, Replace: replace}}}
+}
+
+// run runs the go command in the handout.
+func (h handout) run(args ...string) (output string, err error) {
+	command := exec.Command("go", args...)
+	command.Dir = string(h)
+	command.Env = append(command.Environ(), "GOPROXY=off", "GOWORK=off")
+	out, err := command.CombinedOutput()
+	return string(out), err
+}

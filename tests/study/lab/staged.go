@@ -1,0 +1,127 @@
+package lab
+
+// This file has the faults that need several steps in the right order, which chance would seldom find.
+
+import "math/rand/v2"
+
+// stageOpening begins some seeds with a leader that returns to power. It does not rely on tick, because a server
+// may have timers of its own. Instead it connects majorities in which only one log can win.
+func (w *world) stageOpening() {
+	random := w.random("opening")
+	hasFiveMembers := len(w.members()) == 5
+	if w.part < logPart || !hasFiveMembers || !chance(random, 0.7) {
+		return
+	}
+	usual := w.weather
+	w.weather = weather{delay: usual.delay, held: usual.held, duplicated: usual.duplicated}
+	defer func() { w.weather = usual }()
+
+	// The first leader's last entries reach only one follower. Its successor loses its followers at once.
+	first := w.elect(w.nodes...)
+	if first == nil {
+		return
+	}
+	others := without(w.nodes, []*node{first})
+	companion := pick(random, others...)
+	w.isolate(first, companion)
+	w.propose(first, 4+random.IntN(20))
+	majority := without(others, []*node{companion})
+	second := w.elect(majority...)
+	if second == nil {
+		return
+	}
+	w.isolate(second)
+	w.propose(second, 1)
+	voters := without(majority, []*node{second})
+	if chance(random, 0.5) {
+		w.stageFigure8(first, second, voters)
+	} else {
+		w.stageReelection(first, second, voters)
+	}
+}
+
+// stageFigure8 lets the first leader copy its old entries to a majority, and the second leader overwrite them. The
+// first leader's matchIndex then still counts a majority, for indexes that now have an uncommitted entry.
+func (w *world) stageFigure8(first, second *node, voters []*node) {
+	if w.elect(first, voters[0], voters[1]) != first {
+		return
+	}
+	w.sleep(electionTime / 2)
+	if w.elect(second, voters[0], voters[1]) != second {
+		return // The first leader has committed an entry of its new term.
+	}
+	w.isolate(second, first)
+	w.propose(second, 1)
+	w.sleep(electionTime)
+}
+
+// stageReelection lets the first leader lose its last entries, and then lead again. What it has learned about its
+// companion's log is then wrong.
+func (w *world) stageReelection(first, second *node, voters []*node) {
+	w.isolate(second, first)
+	w.sleep(electionTime / 2)
+	if w.elect(first, voters[0], voters[1]) == first {
+		w.isolate(first, voters[0])
+		w.propose(first, 1)
+	}
+}
+
+// elect connects only a group, and returns the next winner of an election, or nil if that takes long.
+func (w *world) elect(group ...*node) *node {
+	w.isolate(group...)
+	if !w.waitFor(w.nextVictory, 2*electionTime) {
+		return nil
+	}
+	return w.lastLeader
+}
+
+// propose gives a leader some writes, and the time to send them.
+func (w *world) propose(leader *node, count int) {
+	random := w.random("propose")
+	for range count {
+		command := w.newCommand(random)
+		command.Op = "set"
+		w.after(upTo(random, ms), func() { w.submit(leader, command) })
+	}
+	w.sleep(200*ms + 2*w.weather.delay)
+}
+
+// stageComeback lets a leader lose its last entries to a successor, and then lead again. What it has learned about
+// its companion's log is then wrong.
+func (w *world) stageComeback(n, companion *node, random *rand.Rand) {
+	w.isolate(n, companion)
+	w.burst(n, random)
+	w.sleep(electionTime)
+	w.heal()
+	w.sleep(electionTime / 3)
+	w.milestone("for %v, the lab calls tick only on %v", electionTime, n)
+	w.favorite = n
+	w.sleep(electionTime)
+	w.favorite = nil
+}
+
+// stageStaleRead asks a deposed leader for a key that its successor has overwritten. Only then does the leader get
+// the replies to its last heartbeats, which seem to confirm it.
+func (w *world) stageStaleRead(n *node, random *rand.Rand) {
+	if w.part < logPart || !w.isLeader(n) {
+		return
+	}
+	w.heal()
+	w.milestone("the replies to %v are delayed", n)
+	n.replyGate = make(chan struct{})
+	w.sleep(200 * ms)
+	w.isolate(n)
+	w.sleep(electionTime)
+	send := func(op string, to *node) {
+		command := w.newCommand(random)
+		command.Op = op
+		command.Key = "x"
+		w.spawn(func() { w.submit(to, command) })
+		w.sleep(3 * w.weather.delay)
+	}
+	send("set", w.lastLeader)
+	send("get", n)
+	w.milestone("the delayed replies to %v arrive", n)
+	close(n.replyGate)
+	n.replyGate = nil
+}

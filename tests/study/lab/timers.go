@@ -1,0 +1,62 @@
+package lab
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	timerRule = "Election timeout (Figure 2, Followers and Candidates, with this lab's times)"
+	// These limits are far from the instructions' 400 to 800 ms, so that they fit any way to build a timer.
+	shortestTimeout = 120 * ms
+	longestTimeout  = 1700 * ms
+	// So many random timeouts in a row practically never fall within one tick.
+	equalTimeouts = 12
+)
+
+// electionTimer is what the lab can know about a server's timer.
+type electionTimer struct {
+	mayResetAt  time.Duration
+	mustResetAt time.Duration
+	reason      string // for the reset at mustResetAt
+	timeouts    []time.Duration
+}
+
+func (t *electionTimer) mayReset(now time.Duration) { t.mayResetAt = now }
+
+func (t *electionTimer) mustReset(now time.Duration, reason string) {
+	t.mayResetAt = now
+	t.mustResetAt = now
+	t.reason = reason
+}
+
+// checkTimeout runs when a server starts an election.
+func (w *world) checkTimeout(p *Process) {
+	t := &p.timer
+	waited := w.now() - t.mustResetAt
+	if t.reason != "" && waited < shortestTimeout && t.mustResetAt > w.pausesEnd() {
+		w.fail(p.node, timerRule, "%v starts an election only %v after it %s, which must reset its timer.", p, waited.Round(ms), t.reason)
+	}
+	if t.mayResetAt == t.mustResetAt {
+		t.timeouts = append(t.timeouts, waited)
+	}
+	t.mustReset(w.now(), "has started the previous election")
+	latest := t.timeouts[max(0, len(t.timeouts)-equalTimeouts):]
+	if len(latest) == equalTimeouts && slices.Max(latest)-slices.Min(latest) < tickInterval {
+		w.fail(p.node, "Election timeouts are random (§5.2)",
+			"%v has waited about %v before each of %d elections. Draw a new timeout each time, or split votes can repeat for ever.",
+			p, latest[0].Round(ms), equalTimeouts)
+	}
+}
+
+func (w *world) checkTimerFires(p *Process) {
+	isAlone := len(p.saved.Log.members()) == 1 // Such a server can lead without a sign.
+	if w.isLeader(p.node) || isAlone || !p.isMember() || w.untilPausesEnd() > 0 {
+		p.timer.mayReset(w.now())
+	}
+	waited := w.now() - p.timer.mayResetAt
+	if waited > longestTimeout {
+		w.fail(p.node, timerRule, "%v has neither heard from its leader nor granted a vote for %v. Yet it has not saved a new term "+
+			"and a vote for itself, nor acted as a leader. Does anything else reset its timer?%s", p, waited.Round(ms), p.syncHint())
+	}
+}

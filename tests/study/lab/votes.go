@@ -1,0 +1,96 @@
+package lab
+
+// A server may save its term and its vote one after the other. Between the two saves, it then seems to have a vote
+// that it has never cast. So a saved vote counts only once it has settled: when the server sends or replies in that
+// term, or lets time pass.
+
+import "cmp"
+
+const oneVoteRule = "One vote per term (§5.2)"
+
+// checkSavedVote compares a node's term and vote with those of its previous save.
+func (w *world) checkSavedVote(n *node, old State) {
+	term, vote := n.saved.CurrentTerm, n.saved.VotedFor
+	if term < old.CurrentTerm {
+		w.fail(n, "Terms only increase (Figure 2, State)", "%v goes back from term %d to term %d.", n, old.CurrentTerm, term)
+	}
+	if term > old.CurrentTerm {
+		n.termBegan = w.now()
+		if old.VotedFor == n.ID { // A leader or a candidate may restart its timer when it steps down.
+			n.process.timer.mayReset(w.now())
+		}
+	}
+	if term == old.CurrentTerm && vote == old.VotedFor {
+		return
+	}
+	if vote != n.ID { // A candidate may save its own vote first, and its new term next.
+		w.checkVoteStays(n)
+	}
+	n.hasUnsettledVote = true
+	w.after(1, func() {
+		if n.process.isUp() { // After a crash, the vote settles when the node has restarted.
+			w.settleVote(n, term)
+		}
+	})
+}
+
+// checkVoteStays lets a node switch its vote to the winner of the term, because no second candidate can then win.
+func (w *world) checkVoteStays(n *node) {
+	term, vote := n.saved.CurrentTerm, n.saved.VotedFor
+	t := w.term(term)
+	earlier := t.votedFor[n]
+	if earlier != "" && vote != earlier && !t.isWonBy(vote) {
+		w.fail(n, oneVoteRule, "%v has voted for %s in term %d, and now saves votedFor %q in the same term.", n, earlier, term, vote)
+	}
+}
+
+func (t *termRecord) isWonBy(id string) bool { return t.leader != nil && t.leader.ID == id }
+
+// settleVote judges a node's last save, unless that save has another term.
+func (w *world) settleVote(n *node, term int) {
+	if !n.hasUnsettledVote || n.saved.CurrentTerm != term {
+		return
+	}
+	n.hasUnsettledVote = false
+	if n.process.isUp() { // Otherwise a crash may have come between two saves.
+		w.checkVoteStays(n)
+	}
+	t := w.term(term)
+	if t.votedFor[n] != "" {
+		return
+	}
+	t.votedFor[n] = n.saved.VotedFor
+	if n.saved.VotedFor == n.ID {
+		w.onElection(n)
+	}
+}
+
+// onVoteGranted judges a reply of a node that had saved the state before when the request arrived.
+func (w *world) onVoteGranted(c *call, before State) {
+	n := c.to
+	t := w.term(c.Term)
+	vote := t.votedFor[n]
+	if vote == "" {
+		w.fail(n, saveBeforeReplyRule, "%v grants %v its vote in term %d, but has not saved that vote.%s", n, c.from, c.Term, n.syncHint())
+	}
+	if vote != c.CandidateID && !t.isWonBy(c.CandidateID) {
+		w.fail(n, oneVoteRule, "%v grants %v its vote in term %d, in which it has voted for %s.", n, c.from, c.Term, vote)
+	}
+	isRepeated := before.CurrentTerm == c.Term && before.VotedFor == c.CandidateID
+	if isRepeated {
+		n.process.timer.mayReset(w.now())
+		return
+	}
+	n.process.timer.mustReset(w.now(), "has granted a vote")
+	own := before.Log.last()
+	isSameLog := own == n.saved.Log.last() // Otherwise the log has changed during a pause, before or after the vote.
+	if isSameLog && !c.isUpToDate(own) {
+		w.fail(n, "Election restriction (§5.4.1)", "%v votes for %v, whose log ends with %d@%d. Its own log ends with %v, and is more up-to-date.",
+			n, c.from, c.LastLogIndex, c.LastLogTerm, own)
+	}
+}
+
+// isUpToDate compares a candidate's log with the last entry of a voter.
+func (r request) isUpToDate(voter entryID) bool {
+	return cmp.Or(cmp.Compare(r.LastLogTerm, voter.term), cmp.Compare(r.LastLogIndex, voter.index)) >= 0
+}
