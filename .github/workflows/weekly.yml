@@ -57,6 +57,8 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # packages.sh upgrades from the package of an earlier release.
       - uses: actions/setup-go@v6
         with:
           go-version: "1.26"
