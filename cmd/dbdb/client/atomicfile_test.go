@@ -1,6 +1,7 @@
 package client
 
 import (
+	"io"
 	"io/fs"
 	"os"
 	"syscall"
@@ -31,11 +32,11 @@ func createWithMode(t *testing.T, mode fs.FileMode) (*os.File, fs.FileInfo) {
 }
 
 func TestDeniedChmodFailsOnlyIfTheNewFileIsMoreReadable(t *testing.T) {
-	_, old := createWithMode(t, 0o640)
+	oldFile, old := createWithMode(t, 0o640)
 	for mode, want := range map[fs.FileMode]error{0o600: nil, 0o640: nil, 0o644: fs.ErrPermission} {
 		f, _ := createWithMode(t, mode)
 
-		err := copyPermissions(fileWithoutChmod{f}, old)
+		err := copyPermissions(fileWithoutChmod{f}, oldFile.Name(), old, io.Discard)
 
 		assert.ErrorIs(t, err, want, "a new file with mode %v", mode)
 	}
@@ -43,12 +44,12 @@ func TestDeniedChmodFailsOnlyIfTheNewFileIsMoreReadable(t *testing.T) {
 
 func TestAnotherGroupGainsNoAccess(t *testing.T) {
 	for oldMode, want := range map[fs.FileMode]fs.FileMode{0o640: 0o600, 0o664: 0o644, 0o604: 0o600} {
-		_, old := createWithMode(t, oldMode)
+		oldFile, old := createWithMode(t, oldMode)
 		// The old file belongs to another group, and the new file cannot be given to that group.
 		old.Sys().(*syscall.Stat_t).Gid++
 		f, _ := createWithMode(t, 0o600)
 
-		require.NoError(t, copyPermissions(fileWithoutChown{f}, old))
+		require.NoError(t, copyPermissions(fileWithoutChown{f}, oldFile.Name(), old, io.Discard))
 
 		info, err := f.Stat()
 		require.NoError(t, err)
