@@ -107,6 +107,21 @@ func TestExportReplacesAFileOnlyWithACompleteBackup(t *testing.T) {
 	})
 }
 
+// The link may lead to a backup disk that is not mounted.
+func TestExportKeepsALinkWhoseTargetIsMissing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		t.Chdir(t.TempDir())
+		require.NoError(t, os.Symlink("missing.jsonl", "all.jsonl"))
+
+		stderr := nodeWith(t, "a").exits(exitFailure, "export", "--to", "all.jsonl")
+
+		assert.Regexp(t, `all.jsonl is a broken link .*missing.jsonl: no such file`, stderr)
+		target, err := os.Readlink("all.jsonl")
+		require.NoError(t, err)
+		assert.Equal(t, "missing.jsonl", target)
+	})
+}
+
 // After one export with sudo, the owner's scheduled exports must still be able to read the backup.
 func TestExportAsRootKeepsTheOwnerAndGroup(t *testing.T) {
 	const owner, group = 1234, 5678
