@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -17,6 +18,8 @@ import (
 const (
 	// dialTimeout bounds the TCP handshake, and then the TLS handshake.
 	dialTimeout = 3 * time.Second
+	// patientTimeout bounds a patient TLS handshake, which pool.open describes.
+	patientTimeout = 2 * time.Minute
 	// idleTimeout is how long a connection stays open without a request.
 	idleTimeout = time.Minute
 	// maxIdleConns is the number of idle connections that the client keeps to one address. If Config.MaxCalls is
@@ -67,6 +70,7 @@ type pool struct {
 	idle map[string][]*conn // by address, with the most recently used connection last
 	// redialed is when the connections to each address were last replaced.
 	redialed map[string]time.Time
+	patient  map[string]chan *conn // by address, while a patient handshake is in flight; attempts wait on the channel
 }
 
 // take returns an idle connection, or nil.
@@ -134,32 +138,62 @@ func (p *pool) dropAll() {
 
 // open returns a new connection, or an error and whether the node accepted the connection. If ctx ends first, the
 // connection still joins the pool: otherwise a caller whose deadline is shorter than a handshake would never succeed.
+//
+// When thousands of clients connect at once, a node's queue of TLS handshakes is longer than dialTimeout. A client that
+// always started over would never reach its front. So one handshake per address is patient: its attempt times out as
+// usual, but the handshake goes on, and a later attempt gets the connection.
 func (p *pool) open(ctx context.Context, node string) (_ *conn, accepted bool, _ error) {
+	ctx, giveUp := context.WithCancelCause(ctx)
+	defer giveUp(nil)
+	p.mu.Lock()
+	isPatient := p.scheme == "https" && p.patient[node] == nil
+	if isPatient {
+		p.patient[node] = make(chan *conn)
+	}
+	late := p.patient[node]
+	p.mu.Unlock()
 	c := &conn{node: node}
 	result := make(chan error)
 	go func() {
-		err := p.establish(context.WithoutCancel(ctx), c)
+		err := p.establish(context.WithoutCancel(ctx), c, isPatient, giveUp)
+		if isPatient {
+			p.mu.Lock()
+			delete(p.patient, node)
+			p.mu.Unlock()
+		}
 		select {
 		case result <- err:
 		case <-ctx.Done():
 			if err == nil {
-				p.put(c)
+				p.handOver(c, late)
 			}
 		}
 	}()
 	select {
+	case other := <-late:
+		return other, true, nil
 	case err := <-result:
 		if err != nil {
 			return nil, c.accepted.Load(), err
 		}
 		return c, true, nil
 	case <-ctx.Done():
-		return nil, c.accepted.Load(), ctx.Err()
+		return nil, c.accepted.Load(), context.Cause(ctx)
+	}
+}
+
+// handOver prefers a waiting attempt to the pool, because a node soon closes a connection that sends no request.
+func (p *pool) handOver(c *conn, late chan<- *conn) {
+	select {
+	case late <- c:
+	default:
+		p.put(c)
 	}
 }
 
 // establish makes the TCP and TLS handshakes. The values of ctx reach the dialer and the hooks of httptrace.
-func (p *pool) establish(ctx context.Context, c *conn) (err error) {
+// A patient handshake calls giveUp when its attempt must time out.
+func (p *pool) establish(ctx context.Context, c *conn, isPatient bool, giveUp context.CancelCauseFunc) (err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stop := context.AfterFunc(p.lifetime, cancel)
@@ -175,8 +209,14 @@ func (p *pool) establish(ctx context.Context, c *conn) (err error) {
 			}
 			c.socket = socket
 			c.accepted.Store(true)
+			if isPatient {
+				time.AfterFunc(dialTimeout, func() { giveUp(os.ErrDeadlineExceeded) })
+			}
 			return countingSocket{socket, &c.written}, nil
 		},
+	}
+	if isPatient {
+		transport.TLSHandshakeTimeout = patientTimeout
 	}
 	address := url.URL{Host: c.node} // a URL may lack its port, which net/http then takes from the scheme
 	c.ClientConn, err = transport.NewClientConn(ctx, p.scheme, net.JoinHostPort(address.Hostname(), address.Port()))

@@ -98,18 +98,31 @@ func (s *tlsSocket) linger(rest []byte) {
 
 // writeWithoutWaiting returns the part of p that the kernel did not take. A simulated connection takes nothing.
 func writeWithoutWaiting(conn net.Conn, p []byte) (rest []byte) {
-	socket, ok := conn.(syscall.Conn)
-	if !ok {
-		return p
-	}
-	raw, err := socket.SyscallConn()
-	if err != nil {
-		return p
-	}
 	written := 0
-	_ = raw.Write(func(fd uintptr) (done bool) {
+	withDescriptor(conn, func(fd uintptr) {
 		written, _ = syscall.Write(int(fd), p) // After an error, written is -1, and all of p counts as unsent.
-		return true
 	})
 	return p[max(written, 0):]
+}
+
+// checkOpen returns an error if the next Read would find that the client has closed the connection.
+func (s *tlsSocket) checkOpen() (err error) {
+	withDescriptor(s.Conn, func(fd uintptr) {
+		n, _, peekErr := syscall.Recvfrom(int(fd), make([]byte, 1), syscall.MSG_PEEK)
+		if (n == 0 && peekErr == nil) || peekErr == syscall.ECONNRESET {
+			err = net.ErrClosed
+		}
+	})
+	return err
+}
+
+// withDescriptor calls use with the connection's non-blocking socket, unless the connection is simulated or closed.
+func withDescriptor(conn net.Conn, use func(fd uintptr)) {
+	socket, ok := conn.(syscall.Conn)
+	if !ok {
+		return
+	}
+	if raw, err := socket.SyscallConn(); err == nil {
+		_ = raw.Control(use)
+	}
 }
