@@ -58,15 +58,7 @@ type judge struct {
 // Run judges a program, whose path is absolute, on a network on which no node runs yet. The nodes' working
 // directories are in dir.
 func Run(network cluster.Backend, program, dir string) history.Result {
-	j := &judge{network: network, program: program, dir: dir, begin: time.Now()}
-	j.keySuffix = fmt.Sprintf("_%06x", rand.IntN(1<<24))
-	j.ctx, j.cancel = context.WithCancel(context.Background())
-	j.result = history.Result{
-		Backend: history.ProcessesBackend,
-		Program: filepath.Base(program),
-		World:   history.Setup{Nodes: Nodes, Description: fmt.Sprintf("%d nodes of %s", Nodes, program)},
-		Checked: map[string]int{},
-	}
+	j := newJudge(network, program, dir)
 	j.formCluster()
 	stopClients := j.startClients()
 	j.awaitService(allNodes, "no cluster has formed")
@@ -80,6 +72,19 @@ func Run(network cluster.Backend, program, dir string) history.Result {
 	}
 	j.checkHistory()
 	return j.finish()
+}
+
+func newJudge(network cluster.Backend, program, dir string) *judge {
+	j := &judge{network: network, program: program, dir: dir, begin: time.Now()}
+	j.keySuffix = fmt.Sprintf("_%06x", rand.IntN(1<<24))
+	j.ctx, j.cancel = context.WithCancel(context.Background())
+	j.result = history.Result{
+		Backend: history.ProcessesBackend,
+		Program: filepath.Base(program),
+		World:   history.Setup{Nodes: Nodes, Description: fmt.Sprintf("%d nodes of %s", Nodes, program)},
+		Checked: map[string]int{},
+	}
+	return j
 }
 
 // formCluster gives each node time to join before the next node starts.

@@ -1,0 +1,71 @@
+package judge
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"dbdb/tests/partition/cluster"
+
+	"github.com/stretchr/testify/assert"
+)
+
+// oneServer is a network in which all nodes have the same address.
+type oneServer struct {
+	cluster.Backend
+	addr string
+}
+
+func (s oneServer) Addr(int) string { return s.addr }
+
+// writesOfARun returns the writes that a new judge sends to a store that acknowledges everything.
+func writesOfARun(t *testing.T) []operation {
+	store := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer store.Close()
+	j := newJudge(oneServer{addr: store.Listener.Addr().String()}, "store", t.TempDir())
+	defer j.cancel()
+	for round := range 100 {
+		j.writeNext(0, round)
+	}
+	j.awaitAcknowledgment("-without-node1")
+	return j.ops
+}
+
+// A store may have kept the data of an earlier run, which the judge would take for values that nobody wrote.
+func TestRunsShareNoKey(t *testing.T) {
+	earlierKeys := map[string]bool{}
+	for _, op := range writesOfARun(t) {
+		earlierKeys[op.key] = true
+	}
+
+	for _, op := range writesOfARun(t) {
+		assert.False(t, earlierKeys[op.key], "both runs write %s", op.key)
+	}
+}
+
+func TestRunHasThreeHotKeysAndSetsTheOthersOnce(t *testing.T) {
+	hotKeys := map[string]bool{}
+	onceKeys := map[string]bool{}
+
+	for _, op := range writesOfARun(t) {
+		isSet := op.value != ""
+		if !strings.HasPrefix(op.key, oncePrefix) {
+			hotKeys[op.key] = true
+		} else if isSet {
+			assert.False(t, onceKeys[op.key], "%s is set twice", op.key)
+			onceKeys[op.key] = true
+		}
+	}
+
+	assert.Len(t, hotKeys, 3)
+	assert.NotEmpty(t, onceKeys)
+}
+
+// The README promises this, so that a store needs to decode no escapes in JSON or in a URL.
+func TestKeysAndValuesArePlain(t *testing.T) {
+	for _, op := range writesOfARun(t) {
+		assert.Regexp(t, `^[a-z0-9_-]+$`, op.key)
+		assert.Regexp(t, `^[a-z0-9_-]*$`, op.value)
+	}
+}
