@@ -295,8 +295,8 @@ func (r *Raft) appendEntry(entry Entry) {
 	r.advanceCommitIndex() // The only member of a cluster is a majority by itself.
 }
 
-// sendHeartbeats keeps the followers from starting elections. It also repeats whatever was lost, because a
-// heartbeat carries the entries that its follower has not confirmed.
+// sendHeartbeats keeps the followers from starting elections. The paper's heartbeats are empty. mini's carry the
+// entries that a follower has not confirmed, so they also repeat whatever was lost.
 func (r *Raft) sendHeartbeats() {
 	r.heartbeatDue = time.Now().Add(heartbeatInterval)
 	for _, peer := range r.peers() {

@@ -4,8 +4,10 @@ package main
 
 import (
 	"errors"
+	"log"
 	"net"
 	"net/rpc"
+	"reflect"
 	"time"
 )
 
@@ -33,6 +35,13 @@ func callOverTCP(to Member, method string, args, reply any) error {
 	client := rpc.NewClient(conn)
 	defer client.Close()
 	return client.Call(serviceName(to)+"."+method, args, reply)
+}
+
+// callAndPrint serves the flag -v, so the files of Raft need no lines for it.
+func callAndPrint(to Member, method string, args, reply any) error {
+	err := callOverTCP(to, method, args, reply)
+	log.Printf("%s to %s: %+v => %+v, error: %v", method, to.ID, args, reflect.Indirect(reflect.ValueOf(reply)), err)
+	return err
 }
 
 // serveCalls runs each incoming call in a goroutine of its own.

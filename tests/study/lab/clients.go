@@ -16,19 +16,19 @@ func (w *world) runClients() {
 		}
 		n := pick(random, w.nodes...)
 		command := w.newCommand(random)
-		w.spawn(func() { w.submit(n, command) })
+		w.spawn(func() { _ = w.submit(n, command) })
 	}
 }
 
 // burst gives a node many commands at once.
 func (w *world) burst(n *node, random *rand.Rand) {
 	const maxCommands = 32
-	if w.part < logPart {
+	if w.Part < logPart {
 		return
 	}
 	for range random.IntN(maxCommands) {
 		command := w.newCommand(random)
-		w.after(upTo(random, 20*ms), func() { w.submit(n, command) })
+		w.after(upTo(random, 20*ms), func() { _ = w.submit(n, command) })
 	}
 }
 
@@ -42,17 +42,28 @@ func (w *world) newCommand(random *rand.Rand) Command {
 	}
 }
 
-// submit does what the HTTP handlers do, and reports whether the command was acknowledged.
-func (w *world) submit(n *node, command Command) bool {
+// commandOnX returns a command for the key x. A del leaves x alone, so that a later get has a value to find.
+func (w *world) commandOnX(op string) Command {
+	command := w.newCommand(w.random("command"))
+	command.Op = op
+	command.Key = "x"
+	if op == "del" {
+		command.Key = "y"
+	}
+	return command
+}
+
+// submit does what the HTTP handlers do, and returns nil if the command was acknowledged.
+func (w *world) submit(n *node, command Command) error {
 	visibleBefore := w.visible
 	var result string
 	if !n.process.isUp() {
-		return false
+		return errNoReply
 	}
 	err := n.process.callLeader(propose, command, &result)
 	if err != nil {
 		w.note(n, "a client of %v gets the error %q for %v", n, err, command)
-		return false
+		return err
 	}
 	w.note(n, "a client of %v gets %q for %v", n, strings.TrimSpace(result), command)
 	if command.Op == "get" {
@@ -63,7 +74,7 @@ func (w *world) submit(n *node, command Command) bool {
 				"Has it returned too early, or has another entry taken the command's index?", command)
 	}
 	w.visible = max(w.visible, w.indexOf[command])
-	return true
+	return nil
 }
 
 // checkRead checks linearizability. The lab knows the order of the writes, so it need not search for one. A read
@@ -81,7 +92,7 @@ func (w *world) checkRead(read Command, result string, visibleBefore int) {
 	}
 	hint := fmt.Sprintf("The read had to see entry %d. Has it used an outdated state machine, or the result of another entry?", visibleBefore)
 	if w.indexOf[read] != 0 {
-		hint = fmt.Sprintf("Its result must be what apply has returned for entry %d.", w.indexOf[read])
+		hint = fmt.Sprintf("Does Propose write to *result what apply has returned for entry %d?", w.indexOf[read])
 	}
 	w.fail(w.proposedAt[read], "Linearizability (§8)", "Propose replies %q to %q, but meanwhile the key had only the values %q. %s",
 		result, read, slices.Compact(allowed), hint)

@@ -61,14 +61,17 @@ func (w *world) checkCommitted(n *node, action string, index int) {
 	}
 	w.checkLastNewEntry(n, index)
 	if index > log.last().index {
-		w.fail(n, commitSavedRule, "%v %s %d, but its saved log ends with entry %v.%s", n, action, index, log.last(), n.syncHint())
+		w.fail(n, commitSavedRule, "%v %s %d, but its saved log ends with entry %v.", n, action, index, log.last())
 	}
 	w.fail(n, "A follower commits only what its leader has committed (Figure 2, AppendEntries 5)",
-		"%v %s %d, but only %d entries are committed. It does not lead term %d, so only a LeaderCommit may raise its commitIndex.",
-		n, action, index, len(w.committed), n.saved.CurrentTerm)
+		"%v %s %v, but only %d entries are committed. It does not lead term %d, so only a LeaderCommit may raise its commitIndex.",
+		n, action, log.idAt(index), len(w.committed), n.saved.CurrentTerm)
 }
 
-const commitSavedRule = "Commit only what is saved (Figure 2, State)"
+const (
+	commitSavedRule = "Commit only what is saved (Figure 2, State)"
+	harmlessRemark  = "\nEvery member has that entry, so this commit does no harm. But this lab allows only Figure 2's rule."
+)
 
 // failLeadersCommit finds the rule that a leader has broken by committing an index too early.
 func (w *world) failLeadersCommit(n *node, action string, index int) {
@@ -88,7 +91,7 @@ func (w *world) failLeadersCommit(n *node, action string, index int) {
 	}
 	remark := ""
 	if len(holders) == len(members) {
-		remark = "\nEvery member has that entry, so this commit does no harm. But this lab allows only Figure 2's rule."
+		remark = harmlessRemark
 	}
 	w.fail(n, "Count replicas only for entries of the current term (§5.4.2, Figure 8)",
 		"%v %s %v. A majority has that entry, but no majority has an entry of the leader's term %d. "+
@@ -102,10 +105,10 @@ func (w *world) failUnsavedCommit(n *node, action string, index int) {
 	holders := w.holders(log.members(), unsaved)
 	if isMajority(holders, log.members()) {
 		w.fail(n, "A leader saves an entry before it commits it"+ofThisLab, "%v %s %d, although only its followers %v have saved entry %v. "+
-			"Thesis §10.2.1 allows that, but this lab requires the leader's own save too.%s", n, action, index, holders, unsaved, n.syncHint())
+			"Thesis §10.2.1 allows that, but this lab requires the leader's own save too.", n, action, index, holders, unsaved)
 	}
-	w.fail(n, commitSavedRule, "%v %s %d, but has not saved entry %v. Its saved log ends with entry %v.%s",
-		n, action, index, unsaved, log.last(), n.syncHint())
+	w.fail(n, commitSavedRule, "%v %s %d, but has not saved entry %v. Its saved log ends with entry %v.",
+		n, action, index, unsaved, log.last())
 }
 
 func isMajority(some, members []Member) bool { return len(some) > len(members)/2 }
@@ -131,8 +134,8 @@ func (w *world) checkLastNewEntry(n *node, index int) {
 		n.process.lastInvented = c
 	}
 	w.fail(n, "Commit at most through the last new entry (Figure 2, AppendEntries 5)",
-		"%v commits index %d after %v. That request proves only that the logs match through index %d. "+
-			"The later entries of %v may be left over from another leader.", n, index, c, c.lastNew(), n)
+		"%v commits its entry %v after %v. That request proves only that the logs match through index %d. "+
+			"The later entries of %v may be left over from another leader.", n, n.saved.Log.idNear(index), c, c.lastNew(), n)
 }
 
 // OnApply judges an entry that the server applies. The server may skip entries without a command.

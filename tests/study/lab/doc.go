@@ -1,19 +1,26 @@
-// Package lab tests a Raft in virtual time. Each seed is one cluster that suffers faults, and must then recover.
+// Package lab tests a Raft in virtual time. Each part of the lab begins with short steps. Random runs follow: in each
+// one, a seed decides which faults a cluster suffers, and the cluster must then recover.
 //
 // The lab sees only messages, saved states, applied entries and clients' results. It has its own types and
 // limits, so no edit of the Raft can change what is checked. It imports only the standard library, because each
 // student gets a copy.
 //
-// These files run the seeds:
+// These files run the steps and the seeds:
 //
-//   - run.go: the flags, the parts and the grade.
-//   - worker.go: the child processes, in which a panic or a hang ends only one seed.
-//   - watchdog.go: one seed, and the limits on its real time and its memory.
-//   - report.go, stacks.go: what a failure shows.
+//   - run.go, seeds.go: the flags, the parts and the grade.
+//   - worker.go: the child processes, in which a panic or a hang ends only one run.
+//   - watchdog.go: one run, and the limits on its real time and its memory.
+//
+// These files explain a failure:
+//
+//   - report.go, picture.go, stacks.go: what a failure shows.
+//   - gaps.go, crashes.go, source.go: the causes of a stall or a crash, and mistakes in the source.
+//   - shorter.go: the search for a shorter failure.
 //
 // These files simulate a cluster:
 //
 //   - world.go: the clock, the random choices and the nodes.
+//   - cluster.go: what a step can do.
 //   - types.go: logs and messages, as the lab sees them.
 //   - process.go, files.go, network.go, clients.go, mutex.go: what surrounds a server.
 //   - faults.go, staged.go, pauses.go, invented.go: what goes wrong.

@@ -1,6 +1,9 @@
 package lab
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 const majorityRule = "A leader needs a majority (§5.2)"
 
@@ -10,6 +13,11 @@ type termRecord struct {
 	votedFor       map[*node]string // the settled votes
 	hasVoteArrived map[link]bool
 	leader         *node
+	// These fields explain a lack of progress.
+	began                  time.Duration
+	firstCandidate         *node
+	lastSent, lastAnswered map[link]*call
+
 	hasHeardLeader map[*node]bool
 	log            Log            // the leader's log
 	stored         map[Member]int // for each server, the last entry of this term that it has saved in this term
@@ -23,6 +31,8 @@ func (w *world) term(term int) *termRecord {
 			votedFor:       map[*node]string{},
 			hasVoteArrived: map[link]bool{},
 			hasHeardLeader: map[*node]bool{},
+			lastSent:       map[link]*call{},
+			lastAnswered:   map[link]*call{},
 			stored:         map[Member]int{},
 		}
 	}
@@ -40,13 +50,23 @@ func announce(next *chan struct{}) {
 
 // onElection runs when a node's vote for itself has settled.
 func (w *world) onElection(n *node) {
-	w.term(n.saved.CurrentTerm).candidates[n] = n.saved.Log
+	t := w.term(n.saved.CurrentTerm)
+	t.candidates[n] = n.saved.Log
+	if t.firstCandidate == nil {
+		t.firstCandidate = n
+		t.began = w.now()
+	}
 	if !n.process.isUp() { // The vote may be left over from a crash between two saves.
 		return
 	}
 	if !n.isMember() {
 		w.fail(n, "A new server waits until it is added (thesis §4.4)", "%v votes for itself, but its log does not list it as a member.", n)
 	}
+	if n.saved.CurrentTerm == n.firstState.CurrentTerm {
+		w.fail(n, "An election begins a new term (Figure 2, Candidates)", "%v votes for itself in term %d, which it had at its start. "+
+			"Does newRaft take the term from the saved state? Does the election increment it before the save?", n, n.saved.CurrentTerm)
+	}
+	w.recordRole(n, "candidate")
 	announce(&n.nextElection)
 	w.checkTimeout(n.process)
 }
@@ -56,7 +76,7 @@ func (w *world) checkCandidate(c *call) {
 	t := w.term(c.Term)
 	log, isCandidate := t.candidates[n]
 	if !isCandidate {
-		w.fail(n, saveBeforeCallRule, "%v sends %v, but has not saved a vote for itself in that term.%s", n, c, n.syncHint())
+		w.fail(n, saveBeforeCallRule, "%v sends %v, but has not saved a vote for itself in that term.", n, c)
 	}
 	isOpen := t.leader == nil && n.saved.CurrentTerm == c.Term // Afterwards, the log may change and no vote counts.
 	if isOpen && log.last() != (entryID{c.LastLogIndex, c.LastLogTerm}) {
@@ -76,25 +96,33 @@ func (w *world) onLeader(n *node, term int) {
 	log, isCandidate := t.candidates[n] // A paused goroutine may act when the node already has another log.
 	if !isCandidate {
 		w.fail(n, majorityRule, "%v acts as the leader of term %d, in which it has not even voted for itself. "+
-			"Has it checked that it still leads, since it last locked its mutex?", n, term)
+			"Does it check its role, with no Unlock between that check and the action?", n, term)
 	}
 	members := log.members()
-	var voters []Member
-	for _, voter := range w.nodes {
-		hasVoted := voter == n || t.hasVoteArrived[link{voter, n}]
-		if hasVoted && slices.Contains(members, voter.Member) {
-			voters = append(voters, voter.Member)
-		}
-	}
+	voters := w.voters(n, t)
 	if !isMajority(voters, members) {
-		w.fail(n, majorityRule, "%v acts as the leader of term %d. In that term, it has only the votes of %v, among %d members.",
+		w.fail(n, majorityRule, "%v acts as the leader of term %d. In that term, it has only the votes of %v, among %d members. "+
+			"Does it count a vote twice, a refusal, or a vote of another term? Does it send AppendEntries before it has won?",
 			n, term, voters, len(members))
 	}
 	w.milestone("%v leads term %d", n, term)
 	t.leader = n
 	t.log = log
+	if term == n.saved.CurrentTerm {
+		w.recordRole(n, "leader")
+	}
 	w.lastLeader = n
 	announce(&n.nextVictory)
 	announce(&w.nextVictory)
 	w.spawn(func() { w.harassNewLeader(n) })
+}
+
+// voters returns the members whose votes have reached a candidate.
+func (w *world) voters(n *node, t *termRecord) (voters []Member) {
+	for _, member := range t.candidates[n].members() {
+		if member == n.Member || t.hasVoteArrived[link{w.nodeOf(member), n}] {
+			voters = append(voters, member)
+		}
+	}
+	return voters
 }

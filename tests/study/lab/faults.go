@@ -7,7 +7,8 @@ import (
 )
 
 const (
-	faultsLast = 12 * time.Second
+	faultsLast      = 12 * time.Second
+	longestDowntime = 2 * time.Second
 	// electionTime is usually enough to replace a leader.
 	electionTime = 1200 * ms
 )
@@ -19,7 +20,7 @@ func (w *world) injectFaults() {
 		w.sleep(w.noFaultUntil - w.now())
 		// Most faults hit the latest leader, because Raft's narrow races need several leaders in a row.
 		target := pick(random, w.lastLeader, w.lastLeader, pick(random, w.nodes...))
-		if w.part >= crashesPart && chance(random, 0.3) {
+		if w.Part >= crashesPart && chance(random, 0.3) {
 			w.injectCrash(target, random)
 		} else {
 			w.injectNetworkFault(target, random)
@@ -44,14 +45,17 @@ func (w *world) injectNetworkFault(target *node, random *rand.Rand) {
 		if other != target {
 			w.milestone("the network also drops the messages from %v to %v", other, target)
 			w.isCut[link{other, target}] = true
+			w.recordCuts()
 		}
 	case 6:
 		w.isolate(target)
 		w.burst(target, random)
 	case 7:
-		w.stageComeback(target, other, random)
+		w.isolate(target, other)
+		w.burst(target, random)
+		w.sleep(electionTime)
 	case 8:
-		w.stageStaleRead(target, random)
+		w.stageStaleRead(target)
 	}
 }
 
@@ -76,6 +80,7 @@ func (w *world) heal() {
 		w.milestone("the network is whole again")
 	}
 	clear(w.isCut)
+	w.recordCuts()
 }
 
 // isolate separates a group from the other nodes, and repairs all other links.
@@ -100,11 +105,12 @@ func (w *world) isolate(group ...*node) {
 			w.isCut[link{b, a}] = true
 		}
 	}
+	w.recordCuts()
 }
 
 // crash ends a node's process, and starts another process later.
 func (w *world) crash(n *node) {
-	if w.part < crashesPart || w.isCalm || !n.process.isUp() {
+	if w.Part < crashesPart || w.isCalm || !n.process.isUp() {
 		return
 	}
 	n.process.isDead = true
@@ -115,7 +121,8 @@ func (w *world) crash(n *node) {
 		w.milestone("%v loses power", n)
 		w.losePower(n, random)
 	}
-	downtime := upTo(random, pick(random, 10*ms, 300*ms, 2000*ms))
+	w.recordRole(n, "down")
+	downtime := upTo(random, pick(random, 10*ms, 300*ms, longestDowntime))
 	w.after(downtime, func() { w.boot(n) })
 }
 

@@ -92,6 +92,17 @@ func (p *Process) CheckLoaded(err error) {
 	}
 }
 
+// checkFirstSave runs when a server has started. In the parts with files, disk.write has then saved its first state.
+func (p *Process) checkFirstSave() {
+	if p.HasFiles && p.files[StatePath] == nil {
+		p.w.fail(p.node, durableRule, "disk.write has returned on %v, but the simulated disk has no file at d.path. "+
+			"Does disk.write use d.files, and not package os? Does it rename its new file?", p)
+	}
+	if p.HasFiles && p.durableFiles[StatePath] == nil {
+		p.w.fail(p.node, durableRule, "disk.write has returned on %v, but has not synced the directory since its rename.", p)
+	}
+}
+
 func (p *Process) existingFile(path string) *file {
 	f := p.files[filepath.Clean(path)]
 	if f == nil {
@@ -106,8 +117,8 @@ func (p *Process) checkStateIsWhole() {
 		p.w.fail(p.node, durableRule, "%v has moved %s away, so a power loss would now leave no state.", p, StatePath)
 	}
 	if f != nil && f.durableData == nil {
-		p.w.fail(p.node, durableRule, "the content of %v's %s is not synced, so a power loss would now leave an empty file. "+
-			"Only a synced file may replace the old one.", p, StatePath)
+		p.w.fail(p.node, durableRule, "the content of %v's %s is not synced yet, so a power loss would now leave an empty file. "+
+			"disk.write must write another file, sync it, and only then rename it.", p, StatePath)
 	}
 }
 
@@ -136,12 +147,4 @@ func (w *world) losePower(n *node, random *rand.Rand) {
 		f.data = f.durableData
 		n.files[path] = f
 	}
-}
-
-// syncHint explains why a state that the server has written does not count as saved.
-func (n *node) syncHint() string {
-	if n.files[StatePath] == n.durableFiles[StatePath] {
-		return ""
-	}
-	return " It has renamed a newer file, but has not synced the directory."
 }

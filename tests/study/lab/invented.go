@@ -17,7 +17,7 @@ func (w *world) duplicate(original *call) {
 	}
 	random := original.randomFor("duplicate")
 	var c *call
-	if w.part == snapshotsPart && original.LeaderCommit > 0 && chance(random, 0.1) {
+	if w.Part == snapshotsPart && original.LeaderCommit > 0 && chance(random, 0.1) {
 		c = w.inventSnapshot(original, max(1, original.LeaderCommit-random.IntN(3)))
 	} else {
 		c = original.withFirstEntries(random.IntN(len(original.Entries) + 1))
@@ -45,7 +45,7 @@ func (w *world) overtake(c *call) {
 	switch {
 	case hasLeftover && chance(random, 0.5):
 		invented = c.withFirstEntries(0) // The follower must not commit the entry that another leader has left.
-	case w.part == snapshotsPart && chance(random, w.weather.duplicated/2):
+	case w.Part == snapshotsPart && chance(random, w.weather.duplicated/2):
 		invented = w.inventSnapshot(c, c.LeaderCommit) // The follower must keep its later entries.
 	default:
 		return
@@ -59,7 +59,7 @@ func (w *world) interruptApplying(c *call) {
 	leader, follower := c.from, c.to.process
 	committed := min(c.LeaderCommit, c.lastNew())
 	isApplying := func() bool { return follower.isUp() && follower.lastApplied < committed }
-	if w.part != snapshotsPart || w.untilPausesEnd() == 0 || !isApplying() {
+	if w.Part != snapshotsPart || w.untilPausesEnd() == 0 || !isApplying() {
 		return
 	}
 	w.spawn(func() {
@@ -104,5 +104,5 @@ func (p *Process) describeInvention(failedAt time.Duration) string {
 	if c.handledAt != 0 && c.handledAt != failedAt {
 		return ""
 	}
-	return fmt.Sprintf("The lab has invented %v.\nYour leader has not sent that request, but a correct leader could have, so %v must handle it.\n", c, p)
+	return fmt.Sprintf("\nThe lab has invented %v.\nYour leader has not sent that request, but a correct leader could have, so %v must handle it.", c, p)
 }

@@ -24,6 +24,10 @@ func (w *world) onSave(n *node, state State) {
 	}
 	w.checkLogMatching(n)
 	w.checkDeletions(n, old.Log)
+	hasNewSnapshot := state.Log.Snapshot.last() != old.Log.Snapshot.last()
+	if hasNewSnapshot && state.Log.Snapshot.LastIncludedIndex <= len(w.committed) {
+		w.checkSnapshot(n, state.Log.Snapshot) // The next rules would take a wrong snapshot for a change of members.
+	}
 	if hasEntryOfTerm {
 		t := w.term(last.term)
 		if t.leader == nil {
@@ -36,9 +40,10 @@ func (w *world) onSave(n *node, state State) {
 		t.stored[n.Member] = max(t.stored[n.Member], last.index)
 		w.advanceCommitted(t)
 	}
-	if state.Log.Snapshot.last() != old.Log.Snapshot.last() {
+	if hasNewSnapshot {
 		w.checkSnapshot(n, state.Log.Snapshot)
 	}
+	n.process.hasSaved = n.process.isUp()
 }
 
 func (w *world) checkLogMatching(n *node) {
@@ -47,7 +52,8 @@ func (w *world) checkLogMatching(n *node) {
 		first, isKnown := w.entries[entry.id()]
 		switch {
 		case entry.Index != previous.index+1 || entry.Term < previous.term:
-			w.fail(n, matchingRule, "%v saves entry %v right after entry %v.", n, entry.id(), previous)
+			w.fail(n, matchingRule, "%v saves entry %v right after entry %v. Indexes must rise by 1, and terms must not fall. "+
+				"Does a leader set Index and Term? Does a follower check PrevLogIndex, and skip the entries that it has?", n, entry.id(), previous)
 		case !isKnown:
 			w.entries[entry.id()] = linkedEntry{entry, previous}
 		case !entry.equals(first.Entry):
@@ -65,11 +71,13 @@ func (w *world) checkDeletions(n *node, old Log) {
 	const rule = "Only a conflict deletes entries (Figure 2, AppendEntries 3; Figure 13, step 6)"
 	log := n.saved.Log
 	if log.Snapshot.LastIncludedIndex < old.Snapshot.LastIncludedIndex {
-		w.fail(n, "Snapshots only advance (§7)", "%v replaces its snapshot through entry %v with an older snapshot.", n, old.Snapshot.last())
+		w.fail(n, "Snapshots only advance (§7)", "%v replaces its snapshot through entry %v with an older snapshot.%s", n, old.Snapshot.last(), n.restartHint())
 	}
 	for _, entry := range old.Entries {
 		switch {
 		case log.has(entry.id()):
+		case !n.process.hasSaved && entry.Index <= len(w.committed) && entry.equals(w.committed[entry.Index-1]):
+			w.fail(n, durableRule, "%v saves a log without the committed entry %v, which it had at its start.%s", n, entry.id(), n.restartHint())
 		case w.isLeader(n):
 			w.fail(n, "Leader Append-Only (Figure 3)", "%v has won term %d, and now deletes entry %v.", n, n.saved.CurrentTerm, entry.id())
 		case n.confirmed.term == n.saved.CurrentTerm && entry.Index <= n.confirmed.index:

@@ -15,10 +15,10 @@ const (
 func (w *world) onSend(c *call) {
 	n := c.from.node
 	if c.Term > n.saved.CurrentTerm {
-		w.fail(n, saveBeforeCallRule, "%v sends %v, but has saved only term %d.%s", n, c, n.saved.CurrentTerm, n.syncHint())
+		w.fail(n, saveBeforeCallRule, "%v sends %v, but has saved only term %d. Has it called r.persist since its term changed?", n, c, n.saved.CurrentTerm)
 	}
 	if c.CandidateID != n.ID && c.LeaderID != n.ID {
-		w.fail(n, argumentsRule, "%v sends %v without its own ID.", n, c)
+		w.fail(n, argumentsRule, "%v sends %v, whose CandidateID or LeaderID is not its r.self.ID.", n, c)
 	}
 	hadTime := w.now() > max(c.from.newerTermAt, w.pausesEnd())+2*tickInterval
 	if hadTime && n.saved.CurrentTerm < c.from.newerTerm {
@@ -26,12 +26,12 @@ func (w *world) onSend(c *call) {
 			n, c, c.from.newerTerm, c.from.newerTermAt.Seconds())
 	}
 	w.settleVote(n, c.Term)
+	w.term(c.Term).lastSent[link{n, c.to}] = c
 	if c.method == requestVote {
 		w.checkCandidate(c)
 		return
 	}
 	w.onLeader(n, c.Term)
-	c.to.lastCall = c
 	w.checkCommitted(n, "sends a LeaderCommit of", c.LeaderCommit)
 	if c.method == installSnapshot {
 		w.checkSnapshot(n, c.Snapshot)
@@ -61,12 +61,20 @@ func (w *world) onRequest(c *call) {
 	if c.method == propose {
 		w.proposedAt[Convert[Command](c.args.Interface())] = c.to
 	}
+	c.to.heardTerm, c.to.heardAt = c.Term, w.now()
 	if c.LeaderID != "" && c.Term >= c.to.saved.CurrentTerm {
 		c.to.process.timer.mayReset(w.now())
 		w.term(c.Term).hasHeardLeader[c.to] = true
 		if c.lastNew() < min(c.LeaderCommit, c.to.saved.Log.last().index) && c.to.saved.Log.has(c.previous()) {
 			c.to.process.lastShort = c
 		}
+	}
+}
+
+// onAnswer runs when a server's method has returned, with a reply or an error.
+func (w *world) onAnswer(c *call) {
+	if c.isRaft() && !c.isInvented {
+		w.term(c.Term).lastAnswered[link{c.from.node, c.to}] = c
 	}
 }
 
@@ -77,9 +85,15 @@ func (w *world) onReply(c *call, r reply, before State) {
 	w.checkTerms(c, r, before.CurrentTerm)
 	if r.VoteGranted {
 		w.onVoteGranted(c, before)
+	} else if c.method == requestVote && c.Term >= n.saved.CurrentTerm {
+		vote := w.term(c.Term).votedFor[n]
+		c.couldVote = (vote == "" || vote == c.CandidateID) && c.isUpToDate(before.Log.last())
 	}
 	if c.method == requestVote || c.Term != n.saved.CurrentTerm {
 		return
+	}
+	if n != c.from.node {
+		w.recordRole(n, "follower")
 	}
 	n.process.timer.mustReset(w.now(), "has heard from its leader")
 	if c.method == installSnapshot {
@@ -104,13 +118,13 @@ func (w *world) checkTerms(c *call, r reply, termBefore int) {
 	isOutdated := c.Term < termBefore
 	switch {
 	case r.Term > n.saved.CurrentTerm:
-		w.fail(n, saveBeforeReplyRule, "%v replies in term %d, but has saved only term %d.%s", n, r.Term, n.saved.CurrentTerm, n.syncHint())
+		w.fail(n, saveBeforeReplyRule, "%v replies in term %d, but has saved only term %d.", n, r.Term, n.saved.CurrentTerm)
 	case isOutdated && isAccepted:
 		w.fail(n, "Reject older terms (§5.1)", "%v has saved term %d, but accepts %v.", n, termBefore, c)
 	case isOutdated && r.Term < termBefore:
-		w.fail(n, "A reply has the current term (Figure 2, Results)", "%v has saved term %d, but replies with term %d.", n, termBefore, r.Term)
+		w.fail(n, "A reply has the current term (Figure 2, Results)", "%v has saved term %d, but its reply.Term is %d.", n, termBefore, r.Term)
 	case mustAdopt && n.saved.CurrentTerm < c.Term:
-		w.fail(n, newerTermRule, "%v replies to %v, but has saved only term %d.%s", n, c, n.saved.CurrentTerm, n.syncHint())
+		w.fail(n, newerTermRule, "%v replies to %v, but has saved only term %d. Does it adopt a newer term, and then call r.persist?", n, c, n.saved.CurrentTerm)
 	}
 }
 
@@ -119,9 +133,8 @@ func (w *world) onConfirm(c *call, id entryID) {
 	n := c.to
 	if !n.saved.Log.has(id) {
 		w.fail(n, "Confirm only what is saved (Figure 2, AppendEntries 2 to 4; Figure 13)",
-			"%v's reply to %v confirms entry %v, but its saved log is %v.%s", n, c, id, n.saved.Log, n.syncHint())
+			"%v's reply to %v confirms entry %v, but its saved log is %v.", n, c, id, n.saved.Log)
 	}
-	n.lastAccepted = c
 	if n.confirmed.term != c.Term || n.confirmed.index < id.index {
 		n.confirmed = entryID{id.index, c.Term}
 	}
@@ -130,6 +143,7 @@ func (w *world) onConfirm(c *call, id entryID) {
 // onReplyArrives notes what a caller now knows.
 func (w *world) onReplyArrives(c *call, r reply) {
 	p := c.from
+	p.heardTerm, p.heardAt = r.Term, w.now()
 	t := w.term(c.Term)
 	if r.VoteGranted {
 		t.hasVoteArrived[link{c.to, p.node}] = true

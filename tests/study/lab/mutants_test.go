@@ -21,11 +21,10 @@ func needsMutantsFlag(t *testing.T) {
 	}
 }
 
-// loadMutants returns the edits of mini and of the second solution that are in a subfolder of their catalogs.
-func loadMutants(t *testing.T, subfolder string) (all []mutant.Mutant) {
+func loadMutants(t *testing.T, subfolders ...string) (all []mutant.Mutant) {
 	needsMutantsFlag(t)
-	for _, catalog := range []string{"tests/mutants/lab", "tests/mutants/lab/second"} {
-		mutants, err := mutant.Load(filepath.Join(root, catalog, subfolder), nil)
+	for _, subfolder := range subfolders {
+		mutants, err := mutant.Load(filepath.Join(root, "tests/mutants/lab", subfolder), nil)
 		require.NoError(t, err)
 		all = append(all, mutants...)
 	}
@@ -33,8 +32,26 @@ func loadMutants(t *testing.T, subfolder string) (all []mutant.Mutant) {
 }
 
 // A mutant's name begins with the part that must find it, and its line "Seen:" has a piece of the lab's output.
-func TestLabFailsWrongRafts(t *testing.T) {
-	mutants := loadMutants(t, ".")
+func TestRandomRunsFailWrongRafts(t *testing.T) {
+	mutants := loadMutants(t, ".", "second")
+	h := newHandout(t)
+	for _, m := range mutants {
+		t.Run(m.Name, func(t *testing.T) {
+			h.solveWith(t, m)
+			part, _, _ := strings.Cut(m.Name, "-")
+
+			output, err := h.run("test", "-vet=off", "-steps=false", "-part="+part)
+
+			assert.Error(t, err)
+			assert.Contains(t, output, m.Seen)
+			t.Log(regexp.MustCompile(`(?m)^(Broken rule|To repeat it).*`).FindAllString(output, -1))
+		})
+	}
+}
+
+// Here, the line "Seen:" has the words that lead to the cause.
+func TestLabNamesTheMistakesOfBeginners(t *testing.T) {
+	mutants := loadMutants(t, "beginners")
 	h := newHandout(t)
 	for _, m := range mutants {
 		t.Run(m.Name, func(t *testing.T) {
@@ -44,14 +61,14 @@ func TestLabFailsWrongRafts(t *testing.T) {
 			output, err := h.run("test", "-vet=off", "-part="+part)
 
 			assert.Error(t, err)
+			assert.Contains(t, output, "fails in the step")
 			assert.Contains(t, output, m.Seen)
-			t.Log(regexp.MustCompile(`(?m)^(Broken rule|To repeat it).*`).FindAllString(output, -1))
 		})
 	}
 }
 
 func TestLabPassesCorrectRafts(t *testing.T) {
-	mutants := loadMutants(t, "correct")
+	mutants := loadMutants(t, "correct", "second/correct")
 	h := newHandout(t)
 	for _, m := range mutants {
 		t.Run(m.Name, func(t *testing.T) {

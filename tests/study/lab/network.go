@@ -28,15 +28,18 @@ type link struct{ from, to *node }
 
 // call is a request in flight.
 type call struct {
-	request   // Only its method is set, unless isRaft.
-	from      *Process
-	to        *node
-	args      reflect.Value // a pointer to the receiver's copy
-	sentAt    time.Duration
-	random    *rand.Rand
-	hasFailed bool
+	request // Only its method is set, unless isRaft.
+	from    *Process
+	to      *node
+	args    reflect.Value // a pointer to the receiver's copy
+	sentAt  time.Duration
+	random  *rand.Rand
 	// isInvented says that the lab has made up this request.
 	isInvented bool
+	// These fields explain a lack of progress.
+	reply     reply
+	err       error // from the receiver's method
+	couldVote bool  // The receiver has refused a vote that it could have granted.
 	// handledAt is when the receiver's method has returned, or 0 until then.
 	handledAt time.Duration
 }
@@ -136,8 +139,8 @@ func (w *world) exchange(c *call, args, result any) error {
 	}
 	w.transmit(c.from.node, answer.Interface(), result)
 	if c.isRaft() {
-		w.note(c.from.node, "%v gets %+v from %v, for its %v", c.from, answer, c.to, c)
-		w.onReplyArrives(c, Convert[reply](answer.Interface()))
+		w.noteMessage(link{c.to, c.from.node}, "%v gets %+v from %v, for its %v", c.from, answer, c.to, c)
+		w.onReplyArrives(c, c.reply)
 	}
 	return nil
 }
@@ -146,7 +149,9 @@ func (w *world) exchange(c *call, args, result any) error {
 func (w *world) timeOut(c *call) error {
 	duration := upTo(c.random, pick(c.random, 100*ms, callTimeout, callTimeout))
 	w.sleep(c.sentAt + duration - w.now())
-	c.hasFailed = true
+	if c.isRaft() && !c.from.isDead && w.isLive() { // In a report, these events would crowd out the others.
+		fmt.Println(event{at: w.now(), format: "%v gets no reply from %v, for its %v", args: []any{c.from, c.to, c}})
+	}
 	return errNoReply
 }
 
@@ -175,7 +180,7 @@ func (w *world) deliver(c *call) (reflect.Value, error) {
 		w.note(c.to, "the lab invents the next request, which a correct %v could have sent at %.4fs", c.from, c.sentAt.Seconds())
 		p.lastInvented = c
 	}
-	w.note(c.to, "%v gets %v from %v", c.to, c, c.from)
+	w.noteMessage(link{c.from.node, c.to}, "%v gets %v from %v", c.to, c, c.from)
 	before := c.to.saved
 	method := p.method(c.method)
 	answer := reflect.New(method.Type().In(1).Elem())
@@ -193,14 +198,17 @@ func (w *world) deliver(c *call) (reflect.Value, error) {
 		return reflect.Value{}, errNoReply
 	}
 	if err, hasFailed := returned[0].Interface().(error); hasFailed {
+		c.err = err
+		w.onAnswer(c)
 		w.note(c.to, "%v returns the error %q for %v", c.to, err, c)
 		return reflect.Value{}, rpc.ServerError(err.Error())
 	}
 	if c.isRaft() {
 		w.note(c.to, "%v replies %+v", c.to, answer.Elem())
-		r := Convert[reply](answer.Interface())
-		w.onReply(c, r, before)
-		if r.VoteGranted && chance(c.random, w.weather.crashAfterVote) {
+		c.reply = Convert[reply](answer.Interface())
+		w.onAnswer(c)
+		w.onReply(c, c.reply, before)
+		if c.reply.VoteGranted && chance(c.random, w.weather.crashAfterVote) {
 			w.crash(c.to)
 		}
 	}

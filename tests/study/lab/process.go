@@ -33,7 +33,8 @@ type Process struct {
 	w               *world
 	server          Server
 	isDead          bool
-	stepsUntilCrash int // If this is above 0, each step of the disk counts it down.
+	stepsUntilCrash int  // If this is above 0, each step of the disk counts it down.
+	hasSaved        bool // since its start
 	isJoining       bool
 	lastApplied     int
 	timer           electionTimer
@@ -49,11 +50,9 @@ func (p *Process) isUp() bool { return p != nil && !p.isDead && p.server.Receive
 
 // boot starts a process, as the program's main function does.
 func (w *world) boot(n *node) {
-	p := &Process{node: n, w: w, Random: w.random("server", n.ID), HasFiles: w.part >= crashesPart}
+	p := &Process{node: n, w: w, Random: w.random("server", n.ID), HasFiles: w.Part >= crashesPart}
 	p.Mutex = newMutex(p)
-	if n.contact == nil {
-		p.FirstState = State{CurrentTerm: 1, Log: Log{Entries: w.committed[:1]}}
-	}
+	p.FirstState = n.firstState
 	if !p.HasFiles {
 		n.saved = p.FirstState
 	}
@@ -68,7 +67,9 @@ func (w *world) boot(n *node) {
 	p.timer.mayReset(w.now())
 	var server Server
 	p.enterWithin(briefTime, "newRaft", func() { server = w.start(p) })
+	p.checkFirstSave()
 	w.settleVote(n, n.saved.CurrentTerm)
+	w.recordRole(n, "follower")
 	p.server = server
 	random := w.random("boot", n.ID)
 	w.after(upTo(random, tickInterval), p.runClock)
@@ -80,11 +81,7 @@ func (p *Process) runClock() {
 	for !p.isDead {
 		w.lastTick.Store(int64(w.now()))
 		w.checkTimerFires(p)
-		if w.favorite == nil || w.favorite == p.node {
-			p.enterWithin(briefTime, "tick", p.server.Tick)
-		} else {
-			p.timer.mayReset(w.now())
-		}
+		p.enterWithin(briefTime, "tick", p.server.Tick)
 		w.sleep(tickInterval)
 	}
 }

@@ -1,7 +1,6 @@
 package lab
 
 import (
-	"fmt"
 	"slices"
 	"time"
 )
@@ -9,6 +8,8 @@ import (
 const (
 	// patience is enough even for a leader that goes back by one entry per heartbeat.
 	patience = time.Minute
+	// stepPatience is enough for several split votes in a row, and for the short logs of a step.
+	stepPatience = 10 * time.Second
 	// A leader is stable if its term has lasted longer than any election timeout.
 	stableTime = longestTimeout + 300*ms
 	// maxLogBytes is twice the size at which the instructions ask for a snapshot.
@@ -23,8 +24,8 @@ func (w *world) checkProgress() {
 		w.checkJoins(n)
 	}
 	w.checkService(w.members())
-	if w.part == snapshotsPart {
-		w.checkCompaction()
+	if w.Part == snapshotsPart {
+		w.checkCompaction(w.members())
 		w.checkNamesake()
 	}
 
@@ -41,15 +42,15 @@ func (w *world) checkProgress() {
 func (w *world) checkJoins(n *node) {
 	const rule = "A new server joins (thesis §4.1)"
 	isDone := func() bool { return n.process.isUp() && !n.process.isJoining }
-	complaint := fmt.Sprintf("no leader has added %v, which keeps asking through %v.", n, n.contact)
-	w.await(n, rule, complaint, func() bool { return isDone() || slices.Contains(w.lastLeader.saved.Log.members(), n.Member) })
-	complaint = fmt.Sprintf("a leader has added %v, but its hasJoined returns false. Has it caught up?", n)
-	w.await(n, rule, complaint, func() bool {
+	isAdded := func() bool { return isDone() || slices.Contains(w.lastLeader.saved.Log.members(), n.Member) }
+	w.await(rule, isAdded, func() *gap { return w.joinGap(n) })
+	hasJoined := func() bool {
 		if n.process.isJoining { // In Figure 2, a new leader commits nothing until a client sends a command.
-			w.submit(w.lastLeader, w.newCommand(w.random("join", n.ID)))
+			_ = w.submit(w.lastLeader, w.commandOnX("set"))
 		}
 		return isDone()
-	})
+	}
+	w.await(rule, hasJoined, func() *gap { return w.joinGap(n) })
 }
 
 func (w *world) members() (nodes []*node) {
@@ -60,58 +61,75 @@ func (w *world) members() (nodes []*node) {
 }
 
 func (w *world) checkService(group []*node) {
-	complaint := fmt.Sprintf("%v have no leader that they all hear, and that keeps its term for %v.", group, stableTime)
-	w.await(nil, availableRule, complaint, func() bool { return w.hasStableLeader(group) })
-	if w.part < logPart {
+	if len(group) > 1 { // Only its clients can show that a single server leads.
+		w.awaitLeader(group, stableTime)
+	}
+	if w.Part < logPart {
 		return
 	}
 	for _, n := range group {
-		w.awaitService(n, "set")
-		w.awaitService(n, "get")
+		w.awaitService(group, n, "set")
+		w.awaitService(group, n, "get")
 	}
-	committed := len(w.committed)
-	for _, n := range group {
-		complaint := fmt.Sprintf("%v has not applied the committed entries through index %d.", n, committed)
-		w.await(n, "Every server applies what is committed (§5.3)", complaint, func() bool { return !n.process.lacksCommandThrough(committed) })
-	}
+	w.awaitApplied(group)
 }
 
-func (w *world) hasStableLeader(group []*node) bool {
-	if len(group) == 1 {
-		return true // Only its clients can show that a single server leads.
-	}
+// leaderOf returns the leader that a whole group has heard, in a term that has lasted for some time, or nil.
+func (w *world) leaderOf(group []*node, lasting time.Duration) *node {
 	term := group[0].saved.CurrentTerm
 	t := w.term(term)
 	for _, n := range group {
 		knowsLeader := n == t.leader || t.hasHeardLeader[n]
-		if n.saved.CurrentTerm != term || !knowsLeader || w.now()-n.termBegan < stableTime {
-			return false
+		if n.saved.CurrentTerm != term || !knowsLeader || w.now()-n.termBegan < lasting {
+			return nil
 		}
 	}
-	return slices.Contains(group, t.leader)
+	if !slices.Contains(group, t.leader) {
+		return nil
+	}
+	return t.leader
+}
+
+func (w *world) awaitLeader(group []*node, lasting time.Duration) *node {
+	hasLeader := func() bool { return w.leaderOf(group, lasting) != nil }
+	w.await(availableRule, hasLeader, func() *gap { return w.electionGap(group) })
+	return w.leaderOf(group, lasting)
 }
 
 // awaitService sends commands to a node until one is acknowledged.
-func (w *world) awaitService(n *node, op string) {
-	random := w.random("recovery", n.ID)
-	complaint := fmt.Sprintf("no %s of a client of %v has succeeded.", op, n)
-	w.await(nil, availableRule, complaint, func() bool {
-		command := w.newCommand(random)
-		command.Op = op
-		return w.submit(n, command)
-	})
+func (w *world) awaitService(group []*node, n *node, op string) {
+	var command Command
+	var err error
+	isServed := func() bool {
+		command = w.commandOnX(op)
+		err = w.submit(n, command)
+		return err == nil
+	}
+	w.await(availableRule, isServed, func() *gap { return w.commandGap(group, n, command, err) })
+}
+
+func (w *world) awaitApplied(group []*node) {
+	committed := len(w.committed)
+	for _, n := range group {
+		hasApplied := func() bool { return !n.process.lacksCommandThrough(committed) }
+		w.await("Every server applies what is committed (§5.3)", hasApplied, func() *gap { return w.entryGap(group, committed) })
+	}
 }
 
 // checkCompaction writes more than a log may keep.
-func (w *world) checkCompaction() {
+func (w *world) checkCompaction(group []*node) {
 	w.weather.padding = maxLogBytes
-	w.awaitService(w.nodes[0], "del") // A set would also slow down the later snapshots.
+	w.awaitService(group, group[0], "del") // A set would also slow down the later snapshots.
 	w.weather.padding = 0
 	large := w.visible
-	for _, n := range w.members() {
-		complaint := fmt.Sprintf("%v has saved no snapshot through entry %d, although its entries exceed %d bytes.", n, large, maxLogBytes)
-		w.await(n, "Take a snapshot after 4096 bytes"+ofThisLab, complaint, func() bool {
+	w.awaitApplied(group)
+	for _, n := range group {
+		hasSnapshot := func() bool {
 			return !slices.ContainsFunc(n.saved.Log.Entries, isLarge) && n.saved.Log.last().index >= large
+		}
+		w.await("Take a snapshot after 4096 bytes"+ofThisLab, hasSnapshot, func() *gap {
+			return blame(n, "%v has saved no snapshot through entry %v, although it has applied more than %d bytes of entries.",
+				n, w.committed[large-1].id(), maxLogBytes)
 		})
 	}
 }
@@ -134,38 +152,18 @@ func (w *world) checkNamesake() {
 
 func isLarge(entry Entry) bool { return len(entry.Command.Value) > maxLogBytes }
 
-func (w *world) await(culprit *node, rule, complaint string, isDone func() bool) {
-	deadline := w.now() + patience
+// await fails with the first missing fact, unless isDone becomes true in time.
+func (w *world) await(rule string, isDone func() bool, explain func() *gap) {
+	limit := patience
+	if w.story != nil {
+		limit = stepPatience
+	}
+	began := w.now()
 	for !isDone() {
-		if w.now() > deadline {
-			w.fail(culprit, rule, "after %.0f s without a new fault, %s%s", patience.Seconds(), complaint, w.describeStall(culprit))
+		if w.now() > began+limit {
+			missing := explain()
+			w.fail(missing.node, rule, "the test stops waiting. "+missing.format, missing.args...)
 		}
 		w.sleep(100 * ms)
 	}
-}
-
-// describeStall adds the calls that may have left a node behind, which can be much older than the last events.
-func (w *world) describeStall(culprit *node) string {
-	text := ""
-	for _, n := range w.nodes {
-		if n.isMember() && !slices.Contains(w.lastLeader.saved.Log.members(), n.Member) {
-			text += fmt.Sprintf("\n  Do the elections of %v, which is not a member, depose each leader (§6)?", n)
-		}
-		if culprit != nil && n != culprit {
-			continue
-		}
-		if n.joinError != nil && n.process.isJoining {
-			text += fmt.Sprintf("\n  The last AddServer for %v has failed: %v", n, n.joinError)
-		}
-		if c := n.lastCall; c != nil {
-			text += fmt.Sprintf("\n  A leader's last call to %v: %v from %v at %.4fs", n, c, c.from, c.sentAt.Seconds())
-			if c.hasFailed {
-				text += ", which has failed"
-			}
-		}
-		if c := n.lastAccepted; c != nil && c != n.lastCall {
-			text += fmt.Sprintf("\n  The last call that %v has accepted: %v from %v at %.4fs", n, c, c.from, c.sentAt.Seconds())
-		}
-	}
-	return text
 }

@@ -14,6 +14,7 @@ import (
 type event struct {
 	at     time.Duration
 	node   *node // nil for a milestone
+	from   *node // the sender, if the node gets a message
 	format string
 	args   []any
 }
@@ -24,12 +25,23 @@ func (e event) String() string {
 
 // note records an event of one node.
 func (w *world) note(n *node, format string, args ...any) {
-	e := event{w.now(), n, format, args}
+	w.noteMessage(link{to: n}, format, args...)
+}
+
+func (w *world) noteMessage(l link, format string, args ...any) {
+	e := event{w.now(), l.to, l.from, format, args}
 	w.events = append(w.events, e)
-	if testing.Verbose() {
+	if w.isLive() {
 		fmt.Println(e)
 	}
+	if len(w.events) == w.MaxEvents {
+		w.stop()
+	}
+	w.anticipateCrash()
 }
+
+// isLive reports whether the events are printed as they happen.
+func (w *world) isLive() bool { return !isWorker() && (w.story != nil || testing.Verbose()) }
 
 // milestone records an event that concerns all nodes, such as a fault or a new leader.
 func (w *world) milestone(format string, args ...any) { w.note(nil, format, args...) }
@@ -43,28 +55,45 @@ func (w *world) fail(n *node, rule, format string, args ...any) {
 }
 
 func (w *world) failAt(at time.Duration, culprit *node, rule, format string, args ...any) {
-	explanation := fmt.Sprintf("At %.4fs, %s", at.Seconds(), fmt.Sprintf(format, args...))
+	publish(w.describeFailure(at, culprit, rule, format, args...))
+	os.Exit(1)
+}
+
+// describeFailure marks the first entry among the arguments in the picture.
+func (w *world) describeFailure(at time.Duration, culprit *node, rule, format string, args ...any) Result {
+	explanation := fmt.Sprintf("At %.4fs, %s", at.Seconds(), strings.TrimSpace(fmt.Sprintf(format, args...)))
+	if culprit != nil {
+		explanation += culprit.process.describeInvention(at)
+	}
 	var report strings.Builder
-	if len(w.events) > 0 && !testing.Verbose() {
+	if len(w.events) > 0 && !w.isLive() {
 		w.printEvents(&report, culprit, at)
 	}
 	fmt.Fprintln(&report, "\nWhat the nodes have saved, with each entry as index@term:")
 	for _, n := range w.nodes {
 		fmt.Fprintf(&report, "  %v: %v, members %v%s\n", n, n.saved, n.saved.Log.members(), w.describeProcess(n))
 	}
-	fmt.Fprintf(&report, "\nBroken rule: %s\n%s\n", rule, explanation)
-	if culprit != nil {
-		report.WriteString(culprit.process.describeInvention(at))
+	r := Result{Job: w.Job, Rule: rule, Explanation: explanation, Report: report.String(), Events: len(w.events), IsStall: w.isCalm}
+	var guilty entryID
+	for _, arg := range slices.Backward(args) {
+		if id, isEntry := arg.(entryID); isEntry {
+			guilty = id
+		}
 	}
+	r.Picture = w.draw(r, at, culprit, guilty)
+	return r
+}
 
-	r := result{Seed: w.seed, Rule: rule, Report: report.String()}
-	r.Explanation, _, _ = strings.Cut(explanation, "\n")
-	if isWorker() {
-		sendResult(r)
-	} else {
-		fmt.Print(r.Report)
+const pictureFile = "failure.html"
+
+// printFailure prints the cause last, where a student looks first.
+func printFailure(r Result) {
+	fmt.Printf("%s\nBroken rule: %s\n%s\n\n", r.Report, r.Rule, r.Explanation)
+	printWarnings()
+	if r.Picture != "" && os.WriteFile(pictureFile, []byte(r.Picture), 0o644) == nil {
+		fmt.Printf("For a picture, open %s in a browser.\n", pictureFile)
 	}
-	os.Exit(1)
+	fmt.Printf("To repeat it: %s\nAdd -v to see all events, and the output of log.Printf.\n", r.Command())
 }
 
 // printEvents shows the culprit's last events, and some milestones before them.
@@ -72,7 +101,7 @@ func (w *world) printEvents(out io.Writer, culprit *node, until time.Duration) {
 	const maxMilestones = 8
 	var earlier, latest []event
 	for _, e := range slices.Backward(w.events) {
-		if e.at > until && culprit != nil {
+		if e.at > until && culprit != nil { // A mutex is found to be held only afterwards.
 			continue
 		}
 		isRelevant := culprit == nil || e.node == nil || e.node == culprit

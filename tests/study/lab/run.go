@@ -3,9 +3,11 @@ package lab
 import (
 	"flag"
 	"fmt"
-	"path"
-	"runtime"
-	"sync"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -16,178 +18,155 @@ var (
 	fromFlag   = flag.Int("from", 1, "the first seed")
 	seedsFlag  = flag.Int("seeds", 0, "the number of seeds for each part (default 150, or 10 with -short)")
 	gradeFlag  = flag.Bool("grade", false, "continue after failures, and print each part's share of passing seeds")
+	stepsFlag  = flag.Bool("steps", true, "run each part's steps before its random runs")
 	eventsFlag = flag.Int("events", 20, "the number of events that a failure shows")
-	hangFlag   = flag.Duration("hang", 5*time.Second, "the real time after which a server counts as hung; use 0 in a debugger")
+	hangFlag   = flag.Duration("hang", 5*time.Second, "the real time after which a server counts as hung; 0 means never")
 )
 
-// A part adds to the faults and the rules of the earlier parts.
-type part int
+// Part is a part of the lab. It adds to the faults and the rules of the earlier parts.
+type Part int
 
 const (
-	electionsPart part = iota + 1
+	electionsPart Part = iota + 1
 	logPart
 	crashesPart
 	snapshotsPart
 )
 
-func (p part) String() string {
+func (p Part) String() string {
 	names := []string{"elections", "the log", "crashes", "snapshots and joining"}
 	return fmt.Sprintf("Part %d (%s)", int(p), names[p-1])
 }
 
-const (
-	// batchSize is the number of seeds in one worker. It bounds the memory that endless goroutines can keep.
-	batchSize = 25
-	// maxHangs ends the grading of a part, because each hang takes seconds.
-	maxHangs = 20
-)
-
-// Run tests the servers that start returns. The caller's folder must hold the servers' code.
+// Run tests the servers that start returns: the steps of each part, and then its random runs. The caller's folder must
+// hold the servers' code.
 func Run(t *testing.T, start func(*Process) Server) {
-	_, caller, _, _ := runtime.Caller(1)
-	subject := program{start: start, folder: path.Dir(caller)}
+	stepResults = map[string]Result{}
 	switch {
-	case *partFlag < 0 || part(*partFlag) > snapshotsPart:
+	case isWorker():
+		work(t, newProgram(start), nil)
+	case *partFlag < 0 || Part(*partFlag) > snapshotsPart:
 		t.Fatal("-part must be 1, 2, 3 or 4")
 	case *seedFlag < 0 || *seedsFlag < 0 || *eventsFlag < 0 || *fromFlag < 1:
 		t.Fatal("-seed, -seeds, -from and -events must be positive")
 	case *seedFlag != 0 && *partFlag == 0:
 		t.Fatal("-seed needs a -part, as in: go test -part 2 -seed 7")
 	case *seedFlag != 0:
-		runSeed(t, subject, part(*partFlag), *seedFlag)
-	case isWorker():
-		work(t, subject)
+		runAlone(t, newProgram(start), Job{Part: Part(*partFlag), Seed: *seedFlag, Count: 1}, nil)
 	default:
 		runParts(t)
 	}
 }
 
+// stepResults is nil unless TestLab is among the selected tests.
+var stepResults map[string]Result
+
+// Step runs the story of a step, whose test has a name such as TestPart2Step1. After Run, it only repeats that verdict.
+func Step(t *testing.T, start func(*Process) Server, story func(*Cluster)) {
+	r, hasRun := stepResults[t.Name()]
+	switch {
+	case isWorker():
+		work(t, newProgram(start), story)
+	case stepResults == nil:
+		runAlone(t, newProgram(start), StepsIn(t.Name())[0], story)
+	case !hasRun:
+		t.SkipNow()
+	case !r.HasPassed():
+		t.Fail()
+	}
+}
+
+var stepName = regexp.MustCompile(`(?m)^(?:func )?(TestPart([1-4])Step\d\w*)`)
+
+// StepsIn returns a job for each step that a text declares or lists.
+func StepsIn(text string) (jobs []Job) {
+	for _, match := range stepName.FindAllStringSubmatch(text, -1) {
+		jobs = append(jobs, Job{Part: Part(match[2][0] - '0'), Step: match[1], Seed: 1, Count: 1})
+	}
+	return jobs
+}
+
+// runAlone stays in this process, so that a debugger reaches the servers. A worker first finds out if they will crash.
+func runAlone(t *testing.T, subject program, job Job, story func(*Cluster)) {
+	if !isDebugged() {
+		job.Crash = foreseeCrash(job)
+	}
+	runHere(t, subject, job, story)
+}
+
 func runParts(t *testing.T) {
-	var locking lockingCoverage
-	defer locking.print()
+	names, err := exec.Command(os.Args[0], "-test.list=.").Output()
+	check(err)
+	var passed []Result
 	for p := electionsPart; p <= snapshotsPart; p++ {
-		if *partFlag != 0 && part(*partFlag) != p {
+		isSelected := *partFlag == 0 || Part(*partFlag) == p
+		hasStopped := t.Failed() && !*gradeFlag
+		if !isSelected || hasStopped {
 			continue
 		}
-		result := runPart(p)
-		locking.add(result.passed)
-		if result.failed == 0 {
-			fmt.Printf("%v: %d of %d seeds pass (100%%).\n", p, len(result.passed), len(result.passed))
+		if *stepsFlag && !runSteps(p, StepsIn(string(names))) {
+			t.Fail()
+			if !*gradeFlag {
+				return
+			}
+		}
+		seeds := runSeeds(p)
+		passed = append(passed, seeds.passed...)
+		switch {
+		case seeds.failed == 0:
+			fmt.Printf("%v: %d of %d seeds pass (100%%).\n", p, len(seeds.passed), len(seeds.passed))
 			continue
+		case *gradeFlag:
+			printGrade(p, seeds)
+		default:
+			printFailedSeed(*seeds.first)
 		}
 		t.Fail()
-		if !*gradeFlag {
-			printFailure(p, *result.first)
-			return
-		}
-		printGrade(p, result)
 	}
+	if !t.Failed() {
+		printWarnings()
+	}
+	fmt.Print(DescribeLocking(passed))
 }
 
-// lockingCoverage counts the passing seeds in which the lab could not check the locking.
-type lockingCoverage struct{ seeds, withoutMutex, withLostPauses int }
+// runSteps reports whether all steps of a part pass.
+func runSteps(p Part, steps []Job) bool {
+	steps = slices.DeleteFunc(steps, func(job Job) bool { return job.Part != p })
+	passed := 0
+	for _, job := range steps {
+		r := runWorker(job)[0]
+		stepResults[job.Step] = r
+		if r.HasPassed() {
+			passed++
+		} else if !*gradeFlag {
+			fmt.Printf("%v fails in the step %s, which is in steps_test.go.\n\n", p, job.Step)
+			printFailure(withEvents(r))
+			return false
+		}
+	}
+	fmt.Printf("%v: %d of %d steps pass.\n", p, passed, len(steps))
+	return passed == len(steps)
+}
 
-func (c *lockingCoverage) add(passed []result) {
+// DescribeLocking says in a line what the lab could not check in some runs that have passed, or returns "".
+func DescribeLocking(passed []Result) string {
+	const gap = "what can happen between an Unlock and the next Lock"
+	withMutex, withLostPauses := 0, 0
 	for _, r := range passed {
-		c.seeds++
-		if !r.UsesMutex {
-			c.withoutMutex++
-		} else if r.HasLostPauses {
-			c.withLostPauses++
+		if r.UsesMutex {
+			withMutex++
+		}
+		if r.HasLostPauses {
+			withLostPauses++
 		}
 	}
-}
-
-func (c *lockingCoverage) print() {
 	switch {
-	case c.seeds > 0 && c.withoutMutex == c.seeds:
-		fmt.Println("Not checked: what can happen between an Unlock and the next Lock, because your Raft does not use the environment's r.mu.")
-	case c.withLostPauses > 0:
-		fmt.Printf("Not checked in %d seeds: what can happen between an Unlock and the next Lock, because a second mutex prevents pauses.\n",
-			c.withLostPauses)
+	case len(passed) > 0 && withMutex == 0:
+		return "Not checked: " + gap + ", because this Raft does not use the environment's r.mu.\n"
+	case withLostPauses > 0:
+		return fmt.Sprintf("Not checked in %d seeds: %s, because a second mutex prevents pauses.\n", withLostPauses, gap)
 	}
-}
-
-func seedCount() int {
-	switch {
-	case *seedsFlag > 0:
-		return *seedsFlag
-	case testing.Short():
-		return 10
-	}
-	return 150
-}
-
-// tally counts the seeds of one part.
-type tally struct {
-	mu            sync.Mutex
-	passed        []result
-	failed, hangs int
-	first         *result // the failure of the lowest seed
-}
-
-func (t *tally) add(r result) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if r.hasPassed() {
-		t.passed = append(t.passed, r)
-		return
-	}
-	t.failed++
-	if r.Rule == hangRule {
-		t.hangs++
-	}
-	if t.first == nil || r.Seed < t.first.Seed {
-		t.first = &r
-	}
-}
-
-// needs reports whether a seed can still change the result.
-func (t *tally) needs(seed int) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if *gradeFlag {
-		return t.hangs < maxHangs
-	}
-	return t.first == nil || seed < t.first.Seed
-}
-
-// runPart runs one batch of seeds on each core at a time.
-func runPart(p part) *tally {
-	result := &tally{}
-	busyCores := make(chan struct{}, runtime.GOMAXPROCS(0))
-	var batches sync.WaitGroup
-	end := *fromFlag + seedCount()
-	for first := *fromFlag; first < end; first += batchSize {
-		busyCores <- struct{}{}
-		batches.Go(func() {
-			runBatch(p, first, min(first+batchSize, end), result)
-			<-busyCores
-		})
-	}
-	batches.Wait()
-	return result
-}
-
-// runBatch starts another worker after each failure, because a failure ends its worker.
-func runBatch(p part, seed, end int, result *tally) {
-	for seed < end && result.needs(seed) {
-		for _, r := range runWorker(p, seed, end-seed) {
-			result.add(r)
-			seed++
-		}
-	}
-}
-
-func printGrade(p part, result *tally) {
-	passed := len(result.passed)
-	total := passed + result.failed
-	perMille := 1000 * passed / total // Rounding down reserves 100% for a part without a failure.
-	fmt.Printf("%v: %d of %d seeds pass (%.1f%%).\n", p, passed, total, float64(perMille)/10)
-	if total < seedCount() {
-		fmt.Printf("  The other seeds were left out, because %d seeds hung.\n", result.hangs)
-	}
-	fmt.Printf("  The first failure: %s\n", result.first.command(p))
+	return ""
 }
 
 const unrepeatableHelp = `
@@ -196,14 +175,25 @@ Draw random numbers from r.random, and not from the functions of math/rand. The 
 a select with several ready cases, and -race also vary. Until then, add -count 50 to the command.
 `
 
-func printFailure(p part, r result) {
-	fmt.Printf("%v fails with seed %d.\n\n%s\nTo repeat it: %s\n", p, r.Seed, r.Report, r.command(p))
-	fmt.Println("Add -v to see the events of all nodes, and the output of log.Printf.")
-	if r.Rule == hangRule || r.Rule == memoryRule {
-		return // The real time decides when such a seed ends.
+func printFailedSeed(first Result) {
+	fmt.Printf("%v fails in the random run with seed %d.\n", first.Part, first.Seed)
+	r := shortest(first)
+	if r.Seed != first.Seed {
+		fmt.Printf("That run has %d events. Seed %d breaks the same rule more plainly, in %d events.\n", first.Events, r.Seed, r.Events)
 	}
-	again := runWorker(p, r.Seed, 1)[0]
-	if again.Rule != r.Rule || again.Explanation != r.Explanation {
+	fmt.Println()
+	printFailure(withEvents(r))
+	if r.dependsOnRealTime() || r.Rule == raceRule {
+		return
+	}
+	again := runWorker(Job{Part: r.Part, Seed: r.Seed, Count: 1})[0]
+	if again.headline() != r.headline() {
 		fmt.Print(unrepeatableHelp)
 	}
+}
+
+// headline leaves out the stacks, which differ from run to run.
+func (r Result) headline() string {
+	firstLine, _, _ := strings.Cut(r.Explanation, "\n")
+	return r.Rule + firstLine
 }

@@ -2,14 +2,12 @@ package lab
 
 // This file has the faults that need several steps in the right order, which chance would seldom find.
 
-import "math/rand/v2"
-
-// stageOpening begins some seeds with a leader that returns to power. It does not rely on tick, because a server
-// may have timers of its own. Instead it connects majorities in which only one log can win.
+// stageOpening begins some seeds with a leader that returns to power. The lab cannot control a server's
+// timer, so it connects majorities in which only one log can win.
 func (w *world) stageOpening() {
 	random := w.random("opening")
 	hasFiveMembers := len(w.members()) == 5
-	if w.part < logPart || !hasFiveMembers || !chance(random, 0.7) {
+	if w.Part < logPart || !hasFiveMembers || !chance(random, 0.7) {
 		return
 	}
 	usual := w.weather
@@ -72,6 +70,7 @@ func (w *world) elect(group ...*node) *node {
 	if !w.waitFor(w.nextVictory, 2*electionTime) {
 		return nil
 	}
+	w.sleep(1) // Otherwise the next fault would race with the winner's first requests.
 	return w.lastLeader
 }
 
@@ -79,31 +78,16 @@ func (w *world) elect(group ...*node) *node {
 func (w *world) propose(leader *node, count int) {
 	random := w.random("propose")
 	for range count {
-		command := w.newCommand(random)
-		command.Op = "set"
-		w.after(upTo(random, ms), func() { w.submit(leader, command) })
+		command := w.commandOnX("set")
+		w.after(upTo(random, ms), func() { _ = w.submit(leader, command) })
 	}
 	w.sleep(200*ms + 2*w.weather.delay)
 }
 
-// stageComeback lets a leader lose its last entries to a successor, and then lead again. What it has learned about
-// its companion's log is then wrong.
-func (w *world) stageComeback(n, companion *node, random *rand.Rand) {
-	w.isolate(n, companion)
-	w.burst(n, random)
-	w.sleep(electionTime)
-	w.heal()
-	w.sleep(electionTime / 3)
-	w.milestone("for %v, the lab calls tick only on %v", electionTime, n)
-	w.favorite = n
-	w.sleep(electionTime)
-	w.favorite = nil
-}
-
 // stageStaleRead asks a deposed leader for a key that its successor has overwritten. Only then does the leader get
 // the replies to its last heartbeats, which seem to confirm it.
-func (w *world) stageStaleRead(n *node, random *rand.Rand) {
-	if w.part < logPart || !w.isLeader(n) {
+func (w *world) stageStaleRead(n *node) {
+	if w.Part < logPart || !w.isLeader(n) {
 		return
 	}
 	w.heal()
@@ -113,10 +97,8 @@ func (w *world) stageStaleRead(n *node, random *rand.Rand) {
 	w.isolate(n)
 	w.sleep(electionTime)
 	send := func(op string, to *node) {
-		command := w.newCommand(random)
-		command.Op = op
-		command.Key = "x"
-		w.spawn(func() { w.submit(to, command) })
+		command := w.commandOnX(op)
+		w.spawn(func() { _ = w.submit(to, command) })
 		w.sleep(3 * w.weather.delay)
 	}
 	send("set", w.lastLeader)

@@ -35,7 +35,8 @@ func (w *world) checkTimeout(p *Process) {
 	t := &p.timer
 	waited := w.now() - t.mustResetAt
 	if t.reason != "" && waited < shortestTimeout && t.mustResetAt > w.pausesEnd() {
-		w.fail(p.node, timerRule, "%v starts an election only %v after it %s, which must reset its timer.", p, waited.Round(ms), t.reason)
+		w.fail(p.node, timerRule, "%v starts an election only %v after it %s. Is the reset of its timer missing there, "+
+			"or is the timeout too short? A time.Duration counts nanoseconds, so write 400*time.Millisecond.", p, waited.Round(ms), t.reason)
 	}
 	if t.mayResetAt == t.mustResetAt {
 		t.timeouts = append(t.timeouts, waited)
@@ -55,8 +56,16 @@ func (w *world) checkTimerFires(p *Process) {
 		p.timer.mayReset(w.now())
 	}
 	waited := w.now() - p.timer.mayResetAt
-	if waited > longestTimeout {
-		w.fail(p.node, timerRule, "%v has neither heard from its leader nor granted a vote for %v. Yet it has not saved a new term "+
-			"and a vote for itself, nor acted as a leader. Does anything else reset its timer?%s", p, waited.Round(ms), p.syncHint())
+	if waited <= longestTimeout {
+		return
 	}
+	if missing := w.unusedVictory(p.node, p.saved.CurrentTerm); missing != nil {
+		w.fail(p.node, availableRule, missing.format, missing.args...)
+	}
+	question := "Does anything else reset its timer? Is its timeout too long? Does a candidate start another election?"
+	if p.timer.reason == "" {
+		question = "Does tick start an election after 400 to 800 ms, and call r.persist? Does newRaft keep the saved log, which lists the members?"
+	}
+	w.fail(p.node, timerRule, "%v has neither heard from its leader nor granted a vote for %v. Yet it has not saved a new term "+
+		"and a vote for itself, nor sent AppendEntries as a leader. %s", p, waited.Round(ms), question)
 }

@@ -123,6 +123,11 @@ func (l Log) idAt(index int) entryID {
 	return l.entry(index).id()
 }
 
+// idNear returns the entry at an index, or the nearest entry that the log has.
+func (l Log) idNear(index int) entryID {
+	return l.idAt(max(l.Snapshot.LastIncludedIndex, min(index, l.last().index)))
+}
+
 // has assumes that the snapshot has every earlier entry. checkSnapshot verifies the snapshot.
 func (l Log) has(id entryID) bool {
 	if id.index < l.Snapshot.LastIncludedIndex {

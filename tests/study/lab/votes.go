@@ -12,10 +12,11 @@ const oneVoteRule = "One vote per term (§5.2)"
 func (w *world) checkSavedVote(n *node, old State) {
 	term, vote := n.saved.CurrentTerm, n.saved.VotedFor
 	if term < old.CurrentTerm {
-		w.fail(n, "Terms only increase (Figure 2, State)", "%v goes back from term %d to term %d.", n, old.CurrentTerm, term)
+		w.fail(n, "Terms only increase (Figure 2, State)", "%v goes back from term %d to term %d.%s", n, old.CurrentTerm, term, n.restartHint())
 	}
 	if term > old.CurrentTerm {
 		n.termBegan = w.now()
+		w.recordRole(n, "follower")
 		if old.VotedFor == n.ID { // A leader or a candidate may restart its timer when it steps down.
 			n.process.timer.mayReset(w.now())
 		}
@@ -40,7 +41,8 @@ func (w *world) checkVoteStays(n *node) {
 	t := w.term(term)
 	earlier := t.votedFor[n]
 	if earlier != "" && vote != earlier && !t.isWonBy(vote) {
-		w.fail(n, oneVoteRule, "%v has voted for %s in term %d, and now saves votedFor %q in the same term.", n, earlier, term, vote)
+		w.fail(n, oneVoteRule, "%v has voted for %s in term %d, and now saves votedFor %q in the same term. Only a newer term clears a vote.%s",
+			n, earlier, term, vote, n.restartHint())
 	}
 }
 
@@ -52,10 +54,11 @@ func (w *world) settleVote(n *node, term int) {
 		return
 	}
 	n.hasUnsettledVote = false
+	t := w.term(term)
 	if n.process.isUp() { // Otherwise a crash may have come between two saves.
 		w.checkVoteStays(n)
+		w.checkVoteIsNew(n, t)
 	}
-	t := w.term(term)
 	if t.votedFor[n] != "" {
 		return
 	}
@@ -65,13 +68,33 @@ func (w *world) settleVote(n *node, term int) {
 	}
 }
 
+// checkVoteIsNew finds a vote that has survived from an older term.
+func (w *world) checkVoteIsNew(n *node, t *termRecord) {
+	term, vote := n.saved.CurrentTerm, n.saved.VotedFor
+	hasAdoptedTerm := n.heardTerm == term && n.heardAt == n.termBegan && n.savedAt == n.termBegan
+	isForCandidate := vote != n.ID && t.lastSent[link{w.nodeOf(memberNamed(vote)), n}] != nil
+	mayBeOwnElection := vote == n.ID && !hasAdoptedTerm
+	if vote != t.votedFor[n] && !isForCandidate && !mayBeOwnElection {
+		w.fail(n, "A new term begins without a vote (Figure 2, State)", "%v saves votedFor %q in term %d, in which that server has not "+
+			`asked for its vote. Has a vote survived from an older term? A server that adopts a newer term must set votedFor to "".`, n, vote, term)
+	}
+}
+
+// restartHint applies to the first save of a process, which may have lost the state of its start.
+func (n *node) restartHint() string {
+	if n.process.hasSaved {
+		return ""
+	}
+	return " This is its first save since it started. Does newRaft take the term, the vote and the log from the saved state?"
+}
+
 // onVoteGranted judges a reply of a node that had saved the state before when the request arrived.
 func (w *world) onVoteGranted(c *call, before State) {
 	n := c.to
 	t := w.term(c.Term)
 	vote := t.votedFor[n]
 	if vote == "" {
-		w.fail(n, saveBeforeReplyRule, "%v grants %v its vote in term %d, but has not saved that vote.%s", n, c.from, c.Term, n.syncHint())
+		w.fail(n, saveBeforeReplyRule, "%v grants %v its vote in term %d, but has not saved that vote.", n, c.from, c.Term)
 	}
 	if vote != c.CandidateID && !t.isWonBy(c.CandidateID) {
 		w.fail(n, oneVoteRule, "%v grants %v its vote in term %d, in which it has voted for %s.", n, c.from, c.Term, vote)

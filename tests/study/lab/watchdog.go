@@ -5,7 +5,6 @@ package lab
 
 import (
 	"fmt"
-	"io"
 	"log"
 	"runtime"
 	"runtime/debug"
@@ -32,25 +31,23 @@ in r.call, in time.Sleep or for a channel.
 	maxGoroutines = 10_000
 )
 
-// runSeed returns only if the seed passes.
-func runSeed(t *testing.T, subject program, p part, seed int) result {
+// runHere runs a step or one seed in this process, and returns only if it passes.
+func runHere(t *testing.T, subject program, job Job, story func(*Cluster)) Result {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // On one thread, goroutines run in a repeatable order.
 	debug.SetGCPercent(400)
 	debug.SetMemoryLimit(maxMemory * 3 / 4) // Garbage must not count against the servers.
 	debug.SetMaxStack(maxMemory / 8)        // An endless recursion ends with a stack overflow.
-	log.SetFlags(log.Lshortfile)
-	if !testing.Verbose() {
-		log.SetOutput(io.Discard)
+	w := newWorld(subject, job, story)
+	if story == nil {
+		w.pausedShare = pick(w.randomAt(0, "pauses"), 0, 0, 0.1, 0.4)
 	}
-	w := newWorld(subject, p, seed)
-	w.pausedShare = pick(w.randomAt(0, "pauses"), 0, 0, 0.1, 0.4)
 	if w.simulate(t) {
 		return w.result()
 	}
-	if testing.Verbose() {
+	if w.isLive() {
 		fmt.Println("A pause has met a second mutex, which stops the simulated clock. The seed starts again, without pauses.")
 	}
-	w = newWorld(subject, p, seed)
+	w = newWorld(subject, job, story)
 	w.simulate(t)
 	r := w.result()
 	r.HasLostPauses = true
@@ -60,6 +57,8 @@ func runSeed(t *testing.T, subject program, p part, seed int) result {
 // simulate returns false if the run is stuck, and a pause may be to blame. That happens to a correct server if a
 // goroutine pauses while it holds a sync.Mutex, and another goroutine waits for that mutex.
 func (w *world) simulate(t *testing.T) bool {
+	log.SetFlags(log.Lshortfile)
+	log.SetOutput(serverLog{w})
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -101,10 +100,17 @@ func (w *world) watch(done <-chan struct{}) bool {
 			return false
 		case isStuck:
 			w.failFromOutside(hangRule, lockHelp)
-		case *hangFlag > 0 && stillFor >= *hangFlag:
+		case !isDebugged() && stillFor >= *hangFlag:
 			w.failFromOutside(hangRule, loopHelp)
 		}
 	}
+}
+
+// isDebugged reports whether a debugger may stop this process. Debuggers build without optimizations.
+func isDebugged() bool {
+	info, hasInfo := debug.ReadBuildInfo()
+	isUnoptimized := hasInfo && strings.Contains(info.String(), "-N -l")
+	return isUnoptimized || *hangFlag <= 0
 }
 
 // isDeadlocked reports whether some goroutines wait for a mutex of package sync, and all others for the clock.

@@ -1,144 +1,137 @@
 package lab
 
-// A Raft has no method that stops it, and its goroutines may panic or hang. So the seeds run in workers, which
-// are child processes of the test. A worker exits at its first failure.
+// A Raft has no method that stops it, and its goroutines may panic or hang. So the steps and the seeds run in workers,
+// which are child processes of the test. A worker exits at its first failure.
 //
-// A worker appends each seed's result to a file. So nothing that a server prints can pass for a result.
+// A worker appends each result to a file. So nothing that a server prints can pass for a result.
 
 import (
-	"bytes"
+	"cmp"
+	"context"
 	"encoding/json"
 	"flag"
 	"fmt"
 	"os"
 	"os/exec"
-	"regexp"
 	"runtime"
-	"strings"
 	"testing"
+	"time"
 )
 
-// workerVariable names the file for a worker's results.
-const workerVariable = "RAFT_LAB_WORKER"
-
-// result is the outcome of one seed.
-type result struct {
-	Seed int
-	// Rule is the broken rule, or "" if the seed has passed.
-	Rule        string
-	Explanation string
-	// Report is all that a failure prints.
-	Report string
-	// UsesMutex says that a server has locked the mutex of its environment.
-	UsesMutex     bool
-	HasLostPauses bool
+// Job is a step, or some seeds in a row.
+type Job struct {
+	Part Part
+	// Step is the name of a step's test, or "" for random runs.
+	Step        string
+	Seed, Count int
+	// MaxEvents lets a run pass once it has this many events. 0 means no limit.
+	MaxEvents int
+	// CountsEvents and Crash belong to the replays of a crash.
+	CountsEvents bool
+	Crash        *Result
 }
 
-const (
-	raceRule  = "No data races (the Go memory model)"
-	crashRule = "A server must not crash" + ofThisLab
-)
+// Result is the outcome of a step or a seed.
+type Result struct {
+	Job
+	// Rule is the broken rule, or "" if the run has passed.
+	Rule, Explanation string
+	// Report has the last events and the saved states, and Picture is a web page.
+	Report, Picture string
+	Events          int
+	IsStall         bool // The faults had ended.
+	HasExited       bool // The worker has ended without a verdict.
+	UsesMutex       bool // A server has locked the mutex of its environment.
+	HasLostPauses   bool
+}
 
-func (r result) hasPassed() bool { return r.Rule == "" }
+// HasPassed reports whether no rule is broken.
+func (r Result) HasPassed() bool { return r.Rule == "" }
 
-// command repeats the seed.
-func (r result) command(p part) string {
-	command := fmt.Sprintf("go test -part %d -seed %d", int(p), r.Seed)
+// Command repeats the run.
+func (r Result) Command() string {
+	command := fmt.Sprintf("go test -part %d -seed %d", int(r.Part), r.Seed)
+	if r.Step != "" {
+		command = "go test -run " + r.Step
+	}
 	if r.Rule == raceRule {
 		command += " -race"
 	}
 	return command
 }
 
+// These environment variables give a worker its job, and the file for its results.
+const jobVariable, resultsVariable = "RAFT_LAB_JOB", "RAFT_LAB_RESULTS"
+
+func isWorker() bool { return os.Getenv(jobVariable) != "" }
+
 // work runs in the worker. It stops early once the finished seeds keep much memory or many goroutines, which
 // would count against the later seeds.
-func work(t *testing.T, subject program) {
-	for k := range *seedsFlag {
-		sendResult(runSeed(t, subject, part(*partFlag), *fromFlag+k))
+func work(t *testing.T, subject program, story func(*Cluster)) {
+	var job Job
+	check(json.Unmarshal([]byte(os.Getenv(jobVariable)), &job))
+	for range job.Count {
+		publish(runHere(t, subject, job, story))
+		job.Seed++
 		if usedMemory() > maxMemory/2 || runtime.NumGoroutine() > maxGoroutines/5 {
 			return
 		}
 	}
 }
 
-func isWorker() bool { return os.Getenv(workerVariable) != "" }
-
-func sendResult(r result) {
-	file, err := os.OpenFile(os.Getenv(workerVariable), os.O_WRONLY|os.O_APPEND, 0)
+// publish sends a worker's result to the test. Outside a worker, the result must be a failure, and is printed.
+func publish(r Result) {
+	if !isWorker() {
+		printFailure(r)
+		return
+	}
+	file, err := os.OpenFile(os.Getenv(resultsVariable), os.O_WRONLY|os.O_APPEND, 0)
 	check(err)
 	check(json.NewEncoder(file).Encode(r))
 	check(file.Close())
 }
 
-// runWorker returns the results of one or more seeds in a row, and at most count. Only the last can be a failure.
-func runWorker(p part, from, count int) []result {
+// runWorker starts this test's own program as a worker.
+func runWorker(job Job) []Result { return RunWorker(context.Background(), os.Args[0], job) }
+
+// RunWorker starts a compiled test, and returns between 1 and job.Count results. Only the last can be a failure.
+func RunWorker(ctx context.Context, binary string, job Job) (results []Result) {
 	file, err := os.CreateTemp("", "raft-lab")
 	check(err)
 	defer os.Remove(file.Name())
 	defer file.Close()
-	worker := exec.Command(os.Args[0], "-test.run=^TestLab$",
-		fmt.Sprint("-part=", int(p)), fmt.Sprint("-from=", from), fmt.Sprint("-seeds=", count),
+	encodedJob, err := json.Marshal(job)
+	check(err)
+	worker := exec.CommandContext(ctx, binary, "-test.run=^"+cmp.Or(job.Step, "TestLab")+"$", "-test.paniconexit0",
 		fmt.Sprint("-events=", *eventsFlag), fmt.Sprint("-hang=", *hangFlag))
 	if testing.CoverMode() != "" { // go test adds up the counters of all processes that write to this folder.
 		worker.Args = append(worker.Args, "-test.gocoverdir="+flag.Lookup("test.gocoverdir").Value.String())
 	}
-	worker.Env = append(os.Environ(), workerVariable+"="+file.Name(), "GORACE=halt_on_error=1 atexit_sleep_ms=0")
+	worker.Env = append(os.Environ(), jobVariable+"="+string(encodedJob), resultsVariable+"="+file.Name(),
+		"GORACE=halt_on_error=1 atexit_sleep_ms=0")
 	output := &lastWords{}
 	worker.Stdout = output
 	worker.Stderr = output
+	worker.WaitDelay = time.Second // A child of the worker may keep the output open.
 	exitError := worker.Run()
 
-	var results []result
-	for decoder := json.NewDecoder(file); decoder.More(); {
-		var r result
-		check(decoder.Decode(&r))
+	decoder := json.NewDecoder(file)
+	for {
+		var r Result
+		if decoder.Decode(&r) != nil { // A killed worker may leave half a line.
+			break
+		}
 		results = append(results, r)
-		if !r.hasPassed() {
+		if !r.HasPassed() {
 			return results
 		}
 	}
 	if exitError == nil && len(results) > 0 {
 		return results
 	}
-	results = results[:min(len(results), count-1)] // A worker that fails after its last seed fails that seed.
-	return append(results, crashResult(from+len(results), string(output.text), exitError))
-}
-
-// crashResult describes a worker that has ended without a verdict.
-func crashResult(seed int, output string, exitError error) result {
-	r := result{Seed: seed, Rule: crashRule, Report: output}
-	r.Explanation, _, _ = strings.Cut(output, "\n")
-	if strings.HasPrefix(output, "WARNING: DATA RACE") {
-		r.Rule = raceRule
-	} else if !crashStart.MatchString(output) {
-		r.Explanation = fmt.Sprintf("The seed's process has ended early: %v", exitError)
-		r.Report += r.Explanation + "\n"
-	}
-	return r
-}
-
-var crashStart = regexp.MustCompile(`(?m)^(panic: |fatal error: |WARNING: DATA RACE)`)
-
-// lastWords keeps the beginning of Go's report of a crash, or else the end of the output. A server may print
-// without end.
-type lastWords struct {
-	text     []byte
-	hasCrash bool
-}
-
-func (l *lastWords) Write(data []byte) (int, error) {
-	const maxCrashBytes, maxOtherBytes = 16 << 10, 1 << 10
-	l.text = append(l.text, data...)
-	if start := crashStart.FindIndex(l.text); start != nil && !l.hasCrash {
-		l.hasCrash = true
-		l.text = l.text[start[0]:]
-	}
-	if l.hasCrash {
-		l.text = l.text[:min(len(l.text), maxCrashBytes)]
-	} else {
-		l.text = bytes.Clone(l.text[max(0, len(l.text)-maxOtherBytes):])
-	}
-	return len(data), nil
+	results = results[:min(len(results), job.Count-1)] // A worker that fails after its last seed fails that seed.
+	job.Seed += len(results)
+	return append(results, output.result(job, exitError))
 }
 
 // check ends the test after an error that is no fault of the servers.

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"hash/fnv"
 	"math/rand/v2"
+	"path"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -19,12 +21,18 @@ type program struct {
 	folder string
 }
 
-// world is the cluster of one seed.
+// newProgram takes the servers' code to be in the folder of its caller's caller.
+func newProgram(start func(*Process) Server) program {
+	_, caller, _, _ := runtime.Caller(2)
+	return program{start: start, folder: path.Dir(caller)}
+}
+
+// world is the cluster of one step or one seed.
 type world struct {
 	program
-	part part
-	seed int
 	// These fields do not change once the servers run, so they need no mutex.
+	Job
+	story       func(*Cluster) // of a step, or nil in a random run
 	began       time.Time
 	pausedShare float64 // of the Locks, Unlocks and calls
 
@@ -35,12 +43,12 @@ type world struct {
 	weather      weather
 	nodes        []*node
 	isCut        map[link]bool
-	favorite     *node         // If there is a favorite, the other nodes get no ticks.
 	noFaultUntil time.Duration // A staged fault needs this time to have its effect.
 	isCalm       bool          // The faults have ended.
 	calls        int
 	commands     int
 	events       []event
+	stop         func() // ends the run, which has then passed
 
 	// The rules know the following, although no single server does.
 	terms       map[int]*termRecord
@@ -75,20 +83,24 @@ type node struct {
 	contact             *node         // the node that --join names, or nil
 	dropsJoinFlag       bool          // The node restarts without --join.
 	confirmed           entryID       // the highest index that it has confirmed to a leader, with that leader's term
-	// These fields explain a lack of progress.
-	lastCall, lastAccepted *call // from a leader
-	joinError              error
+	firstState          State
+	joinError           error
+	// heardTerm is the term of the last message that it got, at heardAt.
+	heardTerm int
+	heardAt   time.Duration
+	// The picture of a failure shows these periods.
+	roles, cuts []period
 	// While replyGate is set, the replies to this node wait until that channel is closed.
 	replyGate chan struct{}
 	// These channels are closed when the node next starts an election, and when it next wins one.
 	nextElection, nextVictory chan struct{}
 }
 
-func newWorld(subject program, p part, seed int) *world {
+func newWorld(subject program, job Job, story func(*Cluster)) *world {
 	return &world{
 		program:    subject,
-		part:       p,
-		seed:       seed,
+		Job:        job,
+		story:      story,
 		isCut:      map[link]bool{},
 		terms:      map[int]*termRecord{},
 		entries:    map[entryID]linkedEntry{},
@@ -98,17 +110,28 @@ func newWorld(subject program, p part, seed int) *world {
 }
 
 func (w *world) run() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
 	w.began = time.Now()
 	w.nextVictory = make(chan struct{})
+	stopped := make(chan struct{})
+	w.stop = sync.OnceFunc(func() { close(stopped) })
+	w.spawn(func() {
+		if w.story != nil {
+			w.weather = weather{delay: 2 * ms, joinDelay: ms}
+			w.story(&Cluster{w: w})
+		} else {
+			w.runAtRandom()
+		}
+		w.stop()
+	})
+	<-stopped
+}
+
+func (w *world) runAtRandom() {
 	w.drawWeather()
-	w.createNodes()
-	for _, n := range w.nodes {
-		w.boot(n)
-	}
+	w.drawNodes()
+	w.bootAll()
 	w.stageOpening()
-	if w.part >= logPart {
+	if w.Part >= logPart {
 		w.spawn(w.runClients)
 	}
 	w.injectFaults()
@@ -116,11 +139,12 @@ func (w *world) run() {
 }
 
 // result describes a run that has passed.
-func (w *world) result() result {
+func (w *world) result() Result {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	r := Result{Job: w.Job, Events: len(w.events), UsesMutex: w.nodes[0].process.Mutex.isUsed.Load()}
 	w.events = nil // The servers' goroutines keep the world from being collected.
-	return result{Seed: w.seed, UsesMutex: w.nodes[0].process.Mutex.isUsed.Load()}
+	return r
 }
 
 func (w *world) drawWeather() {
@@ -136,34 +160,60 @@ func (w *world) drawWeather() {
 		harassed:       pick(random, 0, 0.4, 0.8),
 		crashAfterVote: pick(random, 0, 0, 0.3),
 	}
-	if w.part == snapshotsPart {
+	if w.Part == snapshotsPart {
 		w.weather.padding = pick(random, 0, 200, 1000)
 	}
 }
 
-// createNodes makes all nodes members from the start, except in the last part.
-func (w *world) createNodes() {
+// drawNodes makes all nodes members from the start, except in the last part.
+func (w *world) drawNodes() {
 	random := w.random("nodes")
 	size := pick(random, 2, 3, 3, 3, 4, 5, 5)
+	if w.Part < snapshotsPart {
+		w.addMembers(size)
+		return
+	}
+	w.addMembers(1)
+	for len(w.nodes) < size {
+		contact := pick(random, w.nodes...)
+		w.addNode().contact = contact
+	}
+	w.nodes[size-1].dropsJoinFlag = chance(random, 0.5) // The last node is nobody's contact.
+}
+
+// addMembers creates the first nodes, whose logs list them all.
+func (w *world) addMembers(count int) {
 	first := Entry{Index: 1, Term: 1}
-	for number := 1; number <= size; number++ {
-		id := fmt.Sprint("node", number)
-		n := &node{
-			Member:       Member{ID: id, Addr: id + ":2221"},
-			files:        map[string]*file{},
-			nextElection: make(chan struct{}),
-			nextVictory:  make(chan struct{}),
-		}
-		if w.part == snapshotsPart && number > 1 {
-			n.contact = pick(random, w.nodes...)
-			n.dropsJoinFlag = number == size && chance(random, 0.5) // The last node is nobody's contact.
-		} else {
-			first.Members = append(first.Members, n.Member)
-		}
-		w.nodes = append(w.nodes, n)
+	for range count {
+		first.Members = append(first.Members, w.addNode().Member)
+	}
+	for _, n := range w.nodes {
+		n.firstState = State{CurrentTerm: 1, Log: Log{Entries: []Entry{first}}}
 	}
 	w.committed = []Entry{first}
 	w.lastLeader = w.nodes[0]
+}
+
+func (w *world) addNode() *node {
+	n := &node{
+		Member:       memberNamed(fmt.Sprint("node", len(w.nodes)+1)),
+		files:        map[string]*file{},
+		nextElection: make(chan struct{}),
+		nextVictory:  make(chan struct{}),
+	}
+	w.nodes = append(w.nodes, n)
+	return n
+}
+
+func memberNamed(id string) Member { return Member{ID: id, Addr: id + ":2221"} }
+
+// bootAll starts the nodes that have never run.
+func (w *world) bootAll() {
+	for _, n := range w.nodes {
+		if n.process == nil {
+			w.boot(n)
+		}
+	}
 }
 
 // nodeOf returns nil if no node is that member.
@@ -227,7 +277,7 @@ func (w *world) random(purpose ...string) *rand.Rand { return w.randomAt(w.now()
 // randomAt does without package fmt, whose pool of buffers would hide races from the race detector.
 func (w *world) randomAt(now time.Duration, purpose ...string) *rand.Rand {
 	hash := fnv.New64a()
-	for _, number := range []int64{int64(w.seed), int64(w.part), int64(now)} {
+	for _, number := range []int64{int64(w.Seed), int64(w.Part), int64(now)} {
 		hash.Write(binary.AppendVarint(nil, number))
 	}
 	hash.Write([]byte(strings.Join(purpose, " ")))

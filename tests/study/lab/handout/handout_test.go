@@ -40,7 +40,7 @@ func TestFreshHandoutCompilesAndFailsAsUnwritten(t *testing.T) {
 
 	assert.Error(t, err)
 	assert.Contains(t, output, "newRaft is not written yet: see part 1 in README.md")
-	assert.Contains(t, output, "To repeat it: go test -part 1 -seed 1\n")
+	assert.Contains(t, output, "To repeat it: go test -run TestPart1Step1ThreeServersElectALeader\n")
 	assert.NotContains(t, output, "does not always fail")
 	assert.NoFileExists(t, filepath.Join(dir, "format1.go"))
 }
@@ -52,6 +52,7 @@ func TestHandoutPassesWithMinisFiles(t *testing.T) {
 	output, err := runGo(dir, "test", "-seeds", "2")
 
 	assert.NoError(t, err, output)
+	assert.Contains(t, output, "Part 4 (snapshots and joining): 5 of 5 steps pass")
 	assert.Contains(t, output, "Part 4 (snapshots and joining): 2 of 2 seeds pass")
 }
 

@@ -45,7 +45,7 @@ func writeHandout(dir string) error {
 	}
 	files := fstest.MapFS{
 		"go.mod":     {Data: []byte("module mini\n\ngo 1.26.0\n")},
-		".gitignore": {Data: []byte("/mini\n*.mini\n*.mini.new\n")},
+		".gitignore": {Data: []byte("/mini\n*.mini\n*.mini.new\nfailure.html\n")},
 	}
 	for name, source := range sources {
 		text, err := os.ReadFile(source)
@@ -64,9 +64,12 @@ func writeHandout(dir string) error {
 // listSources returns the source of each file, by its name in the handout.
 func listSources() (map[string]string, error) {
 	sources := map[string]string{
-		"README.md":   labFolder + "/README.md",
-		"LICENSE":     "LICENSE",
-		"lab_test.go": miniFolder + "/lab_test.go",
+		"README.md":        labFolder + "/README.md",
+		"lab/picture.html": labFolder + "/picture.html",
+		"LICENSE":          "LICENSE",
+		"HINTS.md":         labFolder + "/HINTS.md",
+		"lab_test.go":      miniFolder + "/lab_test.go",
+		"steps_test.go":    miniFolder + "/steps_test.go",
 	}
 	for folder, prefix := range map[string]string{miniFolder: "", labFolder: "lab/"} {
 		paths, err := filepath.Glob(filepath.Join(folder, "[^.]*.go"))

@@ -1,0 +1,170 @@
+package main
+
+// Each part of the lab begins with these steps, on a network that loses nothing. The number after "Part" is the part.
+// lab/cluster.go says what each method waits for, and all the lab's rules apply meanwhile.
+
+import (
+	"testing"
+	"time"
+
+	"dbdb/tests/study/lab"
+)
+
+func TestPart1Step1ThreeServersElectALeader(t *testing.T) {
+	lab.Step(t, startInLab, func(c *lab.Cluster) {
+		c.Start(3)
+		c.AwaitLeader()
+	})
+}
+
+func TestPart1Step2HeartbeatsKeepTheLeader(t *testing.T) {
+	lab.Step(t, startInLab, func(c *lab.Cluster) {
+		c.Start(3)
+		c.AwaitLastingLeader()
+	})
+}
+
+func TestPart1Step3ALostLeaderIsReplacedAndStepsDown(t *testing.T) {
+	lab.Step(t, startInLab, func(c *lab.Cluster) {
+		c.Start(3)
+		c.Disconnect(c.AwaitLeader())
+		c.AwaitLeader()
+		c.Reconnect()
+		c.AwaitLastingLeader()
+	})
+}
+
+func TestPart1Step4ALoneCandidateRetriesAtRandomTimes(t *testing.T) {
+	lab.Step(t, startInLab, func(c *lab.Cluster) {
+		servers := c.Start(2)
+		c.Disconnect(servers[0])
+		c.Wait(11 * time.Second)
+		c.Reconnect()
+		c.AwaitLastingLeader()
+	})
+}
+
+func TestPart2Step1AllServersApplyAWrite(t *testing.T) {
+	lab.Step(t, startInLab, func(c *lab.Cluster) {
+		c.Start(3)
+		c.Write(c.AwaitLeader())
+	})
+}
+
+func TestPart2Step2AClientAsksAFollower(t *testing.T) {
+	lab.Step(t, startInLab, func(c *lab.Cluster) {
+		c.Start(3)
+		follower := c.AwaitFollower()
+		c.Write(follower)
+		c.Read(follower)
+	})
+}
+
+func TestPart2Step3AFollowerCatchesUp(t *testing.T) {
+	lab.Step(t, startInLab, func(c *lab.Cluster) {
+		c.Start(3)
+		c.Disconnect(c.AwaitFollower())
+		c.Write(c.AwaitLeader())
+		c.Reconnect()
+		c.Write(c.AwaitLeader())
+	})
+}
+
+// The first server gets a head start, but the others must refuse their votes (§5.4.1).
+func TestPart2Step4AnOutdatedLogCannotWin(t *testing.T) {
+	lab.Step(t, startInLab, func(c *lab.Cluster) {
+		c.StartWithLogs("1222", "123", "123")
+		c.Write(c.AwaitLeader())
+	})
+}
+
+func TestPart2Step5ADeposedLeaderServesNoClient(t *testing.T) {
+	lab.Step(t, startInLab, func(c *lab.Cluster) {
+		c.Start(3)
+		deposed := c.AwaitLeader()
+		c.Write(deposed)
+		c.Disconnect(deposed)
+		c.Write(c.AwaitLeader())
+		c.AskInVain(deposed)
+		c.Reconnect()
+		c.Write(c.AwaitLeader())
+	})
+}
+
+func TestPart2Step6Figure7(t *testing.T) {
+	lab.Step(t, startInLab, func(c *lab.Cluster) {
+		c.StartWithLogs("1114455666", "111445566", "1114", "11144556666", "111445566677", "1114444", "11122233333")
+		c.Write(c.AwaitLeader())
+	})
+}
+
+// The first server wins, and copies its old entries to a majority. It must not commit them before an entry of its
+// own term, because the second server could still win and overwrite them. A leader that sends its own entry along
+// with the old ones cannot show that mistake, so there are more old entries than the suggested maxEntries.
+func TestPart2Step7Figure8(t *testing.T) {
+	lab.Step(t, startInLab, func(c *lab.Cluster) {
+		servers := c.StartWithLogs("122222222222222222", "13", "1")
+		c.Disconnect(servers[1])
+		c.Write(c.AwaitLeader())
+	})
+}
+
+func TestPart3Step1TheStateIsInAFile(t *testing.T) {
+	lab.Step(t, startInLab, func(c *lab.Cluster) {
+		c.Start(3)
+		c.Write(c.AwaitLeader())
+	})
+}
+
+func TestPart3Step2AWriteSurvivesARestartOfAllServers(t *testing.T) {
+	lab.Step(t, startInLab, func(c *lab.Cluster) {
+		servers := c.Start(3)
+		c.Write(c.AwaitLeader())
+		c.Restart(servers...)
+		c.Read(c.AwaitLeader())
+	})
+}
+
+func TestPart4Step1AllServersTakeASnapshot(t *testing.T) {
+	lab.Step(t, startInLab, func(c *lab.Cluster) {
+		c.Start(3)
+		c.Write(c.AwaitLeader())
+		c.WriteUntilSnapshot()
+	})
+}
+
+func TestPart4Step2ServersRestartFromSnapshots(t *testing.T) {
+	lab.Step(t, startInLab, func(c *lab.Cluster) {
+		servers := c.Start(3)
+		c.Write(c.AwaitLeader())
+		c.WriteUntilSnapshot()
+		c.Restart(servers...)
+		c.Read(c.AwaitLeader())
+	})
+}
+
+func TestPart4Step3AFollowerInstallsASnapshot(t *testing.T) {
+	lab.Step(t, startInLab, func(c *lab.Cluster) {
+		c.Start(3)
+		c.Disconnect(c.AwaitFollower())
+		c.Write(c.AwaitLeader())
+		c.WriteUntilSnapshot()
+		c.Reconnect()
+		c.Write(c.AwaitLeader())
+	})
+}
+
+func TestPart4Step4ASingleMemberCommits(t *testing.T) {
+	lab.Step(t, startInLab, func(c *lab.Cluster) {
+		servers := c.Start(1)
+		c.Write(servers[0])
+	})
+}
+
+func TestPart4Step5TwoServersJoin(t *testing.T) {
+	lab.Step(t, startInLab, func(c *lab.Cluster) {
+		c.Start(1)
+		c.Join(2)
+		c.Write(c.AwaitLeader())
+	})
+}

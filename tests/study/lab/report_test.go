@@ -1,0 +1,103 @@
+package lab
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestEachKindOfCrashShowsItsLineTheEventsAndTheState(t *testing.T) {
+	h := newHandout(t)
+	for statement, message := range map[string]string{
+		`panic("my words")`:               `panic: my words\s+raft.go:\d+ in \(\*Raft\).sendRequestVote`,
+		`must(errors.New("my words"))`:    `my words\s+main.go:\d+ in must\s+raft.go:\d+ in \(\*Raft\).sendRequestVote`,
+		`println("my words"); os.Exit(3)`: `exit status 3.*my words.*\s+raft.go:\d+ calls os.Exit`,
+	} {
+		m := editOfMini("Raft.sendRequestVote", "r.observeTerm(reply.Term)", statement+"; _ = os.Args")
+		m.Edits = append(m.Edits, editOfMini("", `"log"`, `"log"; "os"`).Edits...)
+		h.solveWith(t, m)
+
+		for _, selection := range []string{"-part=1", "-run=Part1Step1"} {
+			output, err := h.run("test", "-vet=off", selection)
+
+			assert.Error(t, err)
+			assert.Regexp(t, message, output)
+			assert.Contains(t, output, "gets RequestVote{Term:2")
+			assert.Contains(t, output, "What the nodes have saved")
+		}
+	}
+}
+
+func TestStepAloneRunsInTheTestsProcessAndPrintsItsEvents(t *testing.T) {
+	h := newHandout(t)
+	h.solveWith(t, editOfMini("Raft.becomeLeader", "r.role = leader", `r.role = leader; println("my line")`))
+
+	output, err := h.run("test", "-run=Part1Step1")
+
+	require.NoError(t, err, output)
+	assert.Regexp(t, `(?s)gets RequestVote.*my line.*leads term 2`, output, "a worker's output would be dropped")
+}
+
+func TestUnexportedFieldOfAMessageCausesAWarning(t *testing.T) {
+	h := newHandout(t)
+	h.solveWith(t, editOfMini("", "VoteGranted bool", "VoteGranted, isLate bool"))
+
+	output, err := h.run("test", "-part=1", "-seeds=1")
+
+	require.NoError(t, err, output)
+	assert.Contains(t, output, "the field isLate of RequestVoteReply never arrives")
+}
+
+func TestFailedSeedGivesWayToAShorterOneThatRepeatsAndIsDrawn(t *testing.T) {
+	h := newHandout(t)
+	h.solveWith(t, findMutant(t, "2-up-to-date-by-length"))
+
+	output, _ := h.run("test", "-part=2", "-steps=false")
+
+	require.Contains(t, output, "breaks the same rule more plainly")
+	verdict := regexp.MustCompile(`Broken rule: .*\n.*`).FindString(output)
+	command := regexp.MustCompile(`To repeat it: go (.*)`).FindStringSubmatch(output)
+	repeated, _ := h.run(strings.Fields(command[1])...)
+	assert.Contains(t, repeated, verdict)
+	picture, err := os.ReadFile(filepath.Join(string(h), pictureFile))
+	require.NoError(t, err)
+	assert.Contains(t, string(picture), "Broken rule: Election restriction")
+	assert.Equal(t, 1, strings.Count(string(picture), ` guilty"`))
+}
+
+func TestFigure8FailsInItsStep(t *testing.T) {
+	h := newHandout(t)
+	h.solveWith(t, findMutant(t, "2-figure-8"))
+
+	output, err := h.run("test", "-run=Figure8")
+
+	assert.Error(t, err)
+	assert.Contains(t, output, "Broken rule: Count replicas only for entries of the current term")
+	assert.NotContains(t, output, harmlessRemark)
+}
+
+func TestPictureHasThePlaygroundsColors(t *testing.T) {
+	sheets, err := filepath.Glob(filepath.Join(root, "tests/study/playground/page/*.css"))
+	require.NoError(t, err)
+	style, err := os.ReadFile(sheets[0])
+	require.NoError(t, err)
+	for term := 1; term <= 7; term++ {
+		color := regexp.MustCompile(fmt.Sprintf(`--term%d: (#\w+)`, term)).FindSubmatch(style)[1]
+		class := strings.TrimSpace(termShape("", term).Class)
+
+		assert.Contains(t, pictureTemplate, fmt.Sprintf(".%s { --term: %s }", class, color))
+	}
+}
+
+func TestHintsAreShort(t *testing.T) {
+	hints, err := os.ReadFile(filepath.Join(root, "tests/study/lab/HINTS.md"))
+
+	require.NoError(t, err)
+	assert.LessOrEqual(t, len(strings.Fields(string(hints))), 900)
+}
