@@ -8,10 +8,10 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 )
 
@@ -55,6 +55,11 @@ func (s countingSocket) Write(p []byte) (int, error) {
 	s.written.Add(int64(n))
 	return n, err
 }
+
+// handshakeTimeoutError imitates the unexported error of net/http. The Errno makes it a net.Error that reports a timeout.
+type handshakeTimeoutError struct{ syscall.Errno }
+
+func (handshakeTimeoutError) Error() string { return "net/http: TLS handshake timeout" }
 
 // pool holds a client's idle connections. It replaces the pool of http.Transport, which cannot be told to avoid
 // a connection, and which silently sends some requests twice.
@@ -210,7 +215,7 @@ func (p *pool) establish(ctx context.Context, c *conn, isPatient bool, giveUp co
 			c.socket = socket
 			c.accepted.Store(true)
 			if isPatient {
-				time.AfterFunc(dialTimeout, func() { giveUp(os.ErrDeadlineExceeded) })
+				time.AfterFunc(dialTimeout, func() { giveUp(handshakeTimeoutError{syscall.ETIMEDOUT}) })
 			}
 			return countingSocket{socket, &c.written}, nil
 		},
