@@ -169,7 +169,9 @@ func (p *Process) lacksCommandThrough(index int) bool {
 // OnRestore judges a snapshot that replaces the server's state machine.
 func (p *Process) OnRestore(snapshot Snapshot) {
 	p.observe(func() {
-		p.w.note(p.node, "%v restores a snapshot through entry %v", p, snapshot.last())
+		if snapshot.LastIncludedIndex > 0 {
+			p.w.note(p.node, "%v restores a snapshot through entry %v", p, snapshot.last())
+		}
 		if snapshot.LastIncludedIndex < p.lastApplied {
 			p.w.fail(p.node, "lastApplied only increases (Figure 2, State)", "%v has applied entry %d, and now restores a snapshot through entry %d.",
 				p, p.lastApplied, snapshot.LastIncludedIndex)

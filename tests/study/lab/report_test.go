@@ -28,7 +28,7 @@ func TestEachKindOfCrashShowsItsLineTheEventsAndTheState(t *testing.T) {
 
 			assert.Error(t, err)
 			assert.Regexp(t, message, output)
-			assert.Contains(t, output, "gets RequestVote{Term:2")
+			assert.Contains(t, output, "for its RequestVote{Term:2")
 			assert.Contains(t, output, "What the nodes have saved")
 		}
 	}
@@ -83,9 +83,7 @@ func TestFigure8FailsInItsStep(t *testing.T) {
 }
 
 func TestPictureHasThePlaygroundsColors(t *testing.T) {
-	sheets, err := filepath.Glob(filepath.Join(root, "tests/study/playground/page/*.css"))
-	require.NoError(t, err)
-	style, err := os.ReadFile(sheets[0])
+	style, err := os.ReadFile(filepath.Join(root, "tests/study/playground/page/style.css"))
 	require.NoError(t, err)
 	for term := 1; term <= 7; term++ {
 		color := regexp.MustCompile(fmt.Sprintf(`--term%d: (#\w+)`, term)).FindSubmatch(style)[1]

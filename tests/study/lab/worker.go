@@ -92,10 +92,10 @@ func publish(r Result) {
 }
 
 // runWorker starts this test's own program as a worker.
-func runWorker(job Job) []Result { return RunWorker(context.Background(), os.Args[0], job) }
+func runWorker(job Job) []Result { return RunWorker(context.Background(), "", os.Args[0], job) }
 
-// RunWorker starts a compiled test, and returns between 1 and job.Count results. Only the last can be a failure.
-func RunWorker(ctx context.Context, binary string, job Job) (results []Result) {
+// RunWorker starts a compiled test in a folder, and returns between 1 and job.Count results. Only the last can be a failure.
+func RunWorker(ctx context.Context, dir, binary string, job Job) (results []Result) {
 	file, err := os.CreateTemp("", "raft-lab")
 	check(err)
 	defer os.Remove(file.Name())
@@ -107,6 +107,7 @@ func RunWorker(ctx context.Context, binary string, job Job) (results []Result) {
 	if testing.CoverMode() != "" { // go test adds up the counters of all processes that write to this folder.
 		worker.Args = append(worker.Args, "-test.gocoverdir="+flag.Lookup("test.gocoverdir").Value.String())
 	}
+	worker.Dir = dir
 	worker.Env = append(os.Environ(), jobVariable+"="+string(encodedJob), resultsVariable+"="+file.Name(),
 		"GORACE=halt_on_error=1 atexit_sleep_ms=0")
 	output := &lastWords{}

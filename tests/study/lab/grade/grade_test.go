@@ -1,0 +1,142 @@
+package main
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+var quickPlan = plan{seeds: 2, raceSeeds: 2}
+
+// newStudent returns a folder with some files of mini. The race detector is off, because it compiles for a minute.
+func newStudent(t *testing.T, names ...string) string {
+	if testing.Short() {
+		t.Skip("builds with other compiler flags")
+	}
+	t.Chdir("../../../..")
+	t.Setenv("CGO_ENABLED", "0")
+	folder := t.TempDir()
+	for _, name := range names {
+		text, err := os.ReadFile(filepath.Join("cmd/mini", name))
+		require.NoError(t, err)
+		writeFile(t, folder, name, string(text))
+	}
+	return folder
+}
+
+func writeFile(t *testing.T, folder, name, text string) {
+	path := filepath.Join(folder, name)
+	require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
+	require.NoError(t, os.WriteFile(path, []byte(text), 0o644))
+}
+
+func replaceIn(t *testing.T, folder, name, old, replacement string) {
+	text, err := os.ReadFile(filepath.Join(folder, name))
+	require.NoError(t, err)
+	require.Contains(t, string(text), old)
+	writeFile(t, folder, name, strings.Replace(string(text), old, replacement, 1))
+}
+
+func gradeQuickly(t *testing.T, folder string) *results {
+	r, err := grade(t.Context(), folder, quickPlan)
+	require.NoError(t, err)
+	return r
+}
+
+func scores(r *results) (all []float64) {
+	for _, test := range r.Tests {
+		all = append(all, test.Score)
+	}
+	return all
+}
+
+func TestCorrectSubmissionScoresAllAndLearnsThatRacesAreUnchecked(t *testing.T) {
+	r := gradeQuickly(t, newStudent(t, ownFiles...))
+
+	assert.EqualValues(t, maxPoints, r.Score)
+	assert.Contains(t, r.Output, "Not checked: data races")
+}
+
+func TestEmptySubmissionScoresNothing(t *testing.T) {
+	r := gradeQuickly(t, newStudent(t))
+
+	assert.Zero(t, r.Score)
+	assert.Contains(t, r.Output, "The submission lacks raft.go")
+}
+
+func TestSubmissionThatDoesNotCompileGetsTheCompilersMessage(t *testing.T) {
+	folder := newStudent(t, ownFiles...)
+	replaceIn(t, folder, "raft.go", "r.currentTerm++", "r.term++")
+
+	r := gradeQuickly(t, folder)
+
+	assert.Zero(t, r.Score)
+	assert.Contains(t, r.Output, "r.term undefined")
+}
+
+func TestUnwrittenPartsScoreNothingAndNameTheirCommand(t *testing.T) {
+	r := gradeQuickly(t, newStudent(t, "raft.go", "snapshot.go", "members.go"))
+
+	assert.Equal(t, []float64{10, 15, 10, 15, 0, 0, 0, 0}, scores(r))
+	assert.Contains(t, r.Tests[5].Output, "Broken rule: A server must not crash")
+	assert.Contains(t, r.Tests[5].Output, "To repeat it: go test -part 3 -seed 1\n")
+}
+
+func TestOnlyTheStudentsOwnFilesCount(t *testing.T) {
+	folder := newStudent(t, ownFiles...)
+	replaceIn(t, folder, "raft.go", "r.currentTerm++", "r.currentTerm = next(r.currentTerm)")
+	writeFile(t, folder, "added.go", "package main\nfunc next(term int) int { return term + 1 }")
+	for _, ignored := range []string{"store.go", "steps_test.go", "added_test.go", "lab/run.go", "lab/added.go", "go.mod"} {
+		writeFile(t, folder, ignored, "This would not compile.")
+	}
+
+	r := gradeQuickly(t, filepath.Dir(folder)) // The files are one folder down.
+
+	assert.EqualValues(t, maxPoints, r.Score, r.Output)
+}
+
+func TestWorkerThatEndsWithoutAResultHasNotPassed(t *testing.T) {
+	folder := newStudent(t, ownFiles...)
+	writeFile(t, folder, "added.go", `package main; import "os"; func init() { println("PASS"); os.Exit(0) }`)
+
+	r := gradeQuickly(t, folder)
+
+	assert.Equal(t, make([]float64, 2*parts), scores(r))
+}
+
+func TestSubmissionThatPrintsWithoutEndGetsResultsAtTheLimit(t *testing.T) {
+	folder := newStudent(t, ownFiles...)
+	writeFile(t, folder, "added.go", `package main; func init() { for { println("again") } }`)
+	s, err := newSubmission(folder)
+	require.NoError(t, err)
+	defer os.RemoveAll(s.dir)
+	binary, err := s.compile(t.Context(), false)
+	require.NoError(t, err)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	g := &grading{submission: s, plan: quickPlan, plain: binary}
+
+	result := g.scoreRandomRuns(ctx, 1)
+
+	assert.Zero(t, result.Score)
+	assert.Contains(t, result.Output, tooLate)
+}
+
+func TestResultsHaveGradescopesNames(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "results.json")
+	r := &results{ExecutionTime: 7, Tests: []test{{Name: "steps", Number: "2.1", Score: 10.0 / 7, MaxScore: 10}}}
+	r.finish()
+
+	require.NoError(t, r.write(path))
+
+	text, err := os.ReadFile(path)
+	require.NoError(t, err)
+	assert.JSONEq(t, `{"score": 1.4, "execution_time": 7, "output": "",
+		"tests": [{"name": "steps", "number": "2.1", "score": 1.4, "max_score": 10, "output": ""}]}`, string(text))
+}

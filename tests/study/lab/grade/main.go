@@ -1,0 +1,57 @@
+// Command grade scores a student's folder, and writes the result in Gradescope's format. It runs in the project's root.
+//
+//   - submission.go: the student's files in a fresh handout, and their compilation.
+//   - rubric.go: what is run, and what it is worth.
+//   - results.go: the format of results.json.
+package main
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"log"
+	"os"
+	"time"
+)
+
+const usage = "usage: go run ./tests/study/lab/grade [-o results.json] [-limit 7m] FOLDER"
+
+func main() {
+	log.SetFlags(0)
+	flags := flag.NewFlagSet("grade", flag.ExitOnError) // Package lab has put the test's flags into the default set.
+	resultsPath := flags.String("o", "results.json", "the `file` for the results")
+	// Gradescope allows ten minutes, and gives no points at all after that.
+	limit := flags.Duration("limit", 7*time.Minute, "the real time after which unfinished work scores 0")
+	_ = flags.Parse(os.Args[1:]) // After an error, Parse exits.
+	if flags.NArg() != 1 || *limit <= 0 {
+		log.Fatal(usage)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), *limit)
+	defer cancel()
+
+	r, err := grade(ctx, flags.Arg(0), fullPlan)
+	if err != nil {
+		log.Fatal(err)
+	}
+	err = r.write(*resultsPath)
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Printf("%s: %g of %d points\n%s", flags.Arg(0), r.Score, maxPoints, r.Output)
+}
+
+// grade returns an error only if the grading itself cannot work. Whatever the student has written gets results.
+func grade(ctx context.Context, folder string, p plan) (*results, error) {
+	began := time.Now()
+	s, err := newSubmission(folder)
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(s.dir)
+	r, err := s.score(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	r.ExecutionTime = int(time.Since(began).Seconds())
+	return r, nil
+}

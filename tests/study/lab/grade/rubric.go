@@ -1,0 +1,141 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"dbdb/tests/study/lab"
+)
+
+const (
+	parts           = 4
+	stepPoints      = 10 // The steps of a part share these points.
+	randomRunPoints = 15
+	maxPoints       = parts * (stepPoints + randomRunPoints)
+
+	// stepLimit ends a step that the lab's own watchdog misses, such as one that hangs in an init function. A correct
+	// step needs a hundredth of this time.
+	stepLimit = 15 * time.Second
+	tooLate   = "The grading has run out of time before this test had ended."
+)
+
+// plan has the numbers of seeds for each part.
+type plan struct{ seeds, raceSeeds int }
+
+// fullPlan is what a student runs with "go test" and "go test -race -short".
+var fullPlan = plan{seeds: lab.DefaultSeeds, raceSeeds: lab.ShortSeeds}
+
+// score runs one worker at a time. The steps of all parts come first, because they give the most points for their time.
+func (s *submission) score(ctx context.Context, p plan) (*results, error) {
+	source, err := os.ReadFile(filepath.Join(s.dir, "steps_test.go"))
+	if err != nil {
+		return nil, err
+	}
+	r := &results{Output: s.notes, Tests: []test{}}
+	plain, err := s.compile(ctx, false)
+	if err != nil {
+		r.Output += "The submission does not compile: " + shorten(err.Error())
+		return r, nil
+	}
+	g := &grading{submission: s, plan: p, plain: plain}
+	steps := lab.StepsIn(string(source))
+	for part := lab.Part(1); part <= parts; part++ {
+		r.Tests = append(r.Tests, g.scoreSteps(ctx, part, steps))
+	}
+	for part := lab.Part(1); part <= parts; part++ {
+		r.Tests = append(r.Tests, g.scoreRandomRuns(ctx, part))
+	}
+	r.Output = s.notes + lab.DescribeLocking(g.passedSeeds)
+	r.finish()
+	return r, nil
+}
+
+// grading is the run of one submission's tests.
+type grading struct {
+	*submission
+	plan
+	plain, race  string // are the paths of the two programs
+	hasTriedRace bool
+	passedSeeds  []lab.Result
+}
+
+func (g *grading) scoreSteps(ctx context.Context, part lab.Part, all []lab.Job) test {
+	steps := slices.DeleteFunc(slices.Clone(all), func(step lab.Job) bool { return step.Part != part })
+	passed := 0
+	failures := ""
+	for _, step := range steps {
+		stepCtx, cancel := context.WithTimeout(ctx, stepLimit)
+		_, failure := g.run(stepCtx, g.plain, step)
+		cancel()
+		if failure == "" {
+			passed++
+		}
+		failures += failure
+	}
+	return test{
+		Name:     fmt.Sprintf("%v: steps", part),
+		Number:   fmt.Sprintf("%d.1", part),
+		Score:    stepPoints * float64(passed) / float64(len(steps)),
+		MaxScore: stepPoints,
+		Output:   fmt.Sprintf("%d of %d steps pass.\n%s", passed, len(steps), failures),
+	}
+}
+
+func (g *grading) scoreRandomRuns(ctx context.Context, part lab.Part) test {
+	t := test{Name: fmt.Sprintf("%v: random runs", part), Number: fmt.Sprintf("%d.2", part), MaxScore: randomRunPoints}
+	passed, failure := g.run(ctx, g.plain, lab.Job{Part: part, Seed: 1, Count: g.seeds})
+	g.passedSeeds = append(g.passedSeeds, passed...)
+	t.Output = fmt.Sprintf("%d of %d seeds pass in a row.\n%s", len(passed), g.seeds, failure)
+	if failure != "" {
+		return t
+	}
+	if g.hasRaceDetector(ctx) {
+		passed, failure = g.run(ctx, g.race, lab.Job{Part: part, Seed: 1, Count: g.raceSeeds})
+		t.Output += fmt.Sprintf("With -race, %d of %d seeds pass in a row.\n%s", len(passed), g.raceSeeds, failure)
+	}
+	if failure == "" {
+		t.Score = randomRunPoints
+	}
+	return t
+}
+
+// hasRaceDetector compiles the second program when it is first needed. A lack of time is no lack of a race detector.
+func (g *grading) hasRaceDetector(ctx context.Context) bool {
+	if !g.hasTriedRace {
+		g.hasTriedRace = true
+		binary, err := g.compileWithRace(ctx)
+		if err == nil {
+			g.race = binary
+		} else if ctx.Err() == nil {
+			g.notes += "Not checked: data races, because the race detector cannot run here: " + shorten(err.Error())
+		}
+	}
+	return g.race != "" || ctx.Err() != nil
+}
+
+// run stops at a job's first failure, and describes it.
+func (g *grading) run(ctx context.Context, binary string, job lab.Job) (passed []lab.Result, failure string) {
+	for job.Count > 0 {
+		for _, r := range lab.RunWorker(ctx, g.dir, binary, job) {
+			command := r.Command()
+			if binary != g.plain && !strings.HasSuffix(command, " -race") {
+				command += " -race"
+			}
+			switch {
+			case r.HasExited && ctx.Err() != nil:
+				return passed, fmt.Sprintf("\n%s\nTo repeat it: %s\n", tooLate, command)
+			case !r.HasPassed():
+				return passed, fmt.Sprintf("\nBroken rule: %s\n%sTo repeat it: %s\n", r.Rule, shorten(r.Explanation), command)
+			}
+			passed = append(passed, r)
+			job.Seed++
+			job.Count--
+		}
+	}
+	return passed, ""
+}

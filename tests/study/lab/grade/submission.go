@@ -1,0 +1,134 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+)
+
+// ownFiles are the handout's files that a student edits.
+var ownFiles = []string{"raft.go", "disk.go", "snapshot.go", "members.go"}
+
+// submission is a fresh handout with a student's files.
+type submission struct {
+	dir string
+	// notes tell the student and the teacher what was not graded.
+	notes string
+}
+
+func newSubmission(folder string) (*submission, error) {
+	top, err := findTop(folder)
+	if err != nil {
+		return nil, err
+	}
+	dir, err := os.MkdirTemp("", "raft-grade")
+	if err != nil {
+		return nil, err
+	}
+	s := &submission{dir: dir}
+	err = s.fill(top)
+	if err != nil {
+		_ = os.RemoveAll(dir)
+		return nil, err
+	}
+	return s, nil
+}
+
+// findTop returns the outermost folder with a raft.go, because students often submit a folder within a folder.
+func findTop(folder string) (string, error) {
+	_, err := os.ReadDir(folder)
+	if err != nil {
+		return "", err
+	}
+	for _, pattern := range []string{"raft.go", "*/raft.go", "*/*/raft.go"} {
+		found, _ := fs.Glob(os.DirFS(folder), pattern) // The patterns are valid.
+		if len(found) > 0 {
+			return filepath.Join(folder, filepath.Dir(found[0])), nil
+		}
+	}
+	return folder, nil
+}
+
+// fill writes the handout, and adds the student's Go files, unless they are tests or would replace a given file.
+func (s *submission) fill(top string) error {
+	output, err := exec.Command("go", "run", "./tests/study/lab/handout", s.dir).CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("cannot write a handout; run this command in the project's root: %w\n%s", err, output)
+	}
+	missing := slices.Clone(ownFiles)
+	files := os.DirFS(top)
+	err = fs.WalkDir(files, ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		isHidden := strings.HasPrefix(entry.Name(), ".") && name != "."
+		if entry.IsDir() && (isHidden || name == "lab" || name == "vendor") {
+			return fs.SkipDir
+		}
+		isCode := entry.Type().IsRegular() && strings.HasSuffix(name, ".go") && !strings.HasSuffix(name, "_test.go")
+		if !isCode || isHidden {
+			return nil
+		}
+		missing = slices.DeleteFunc(missing, func(own string) bool { return own == name })
+		return s.take(files, name)
+	})
+	if len(missing) > 0 {
+		s.notes += fmt.Sprintf("The submission lacks %s.\n", strings.Join(missing, ", "))
+	}
+	return err
+}
+
+func (s *submission) take(files fs.FS, name string) error {
+	text, err := fs.ReadFile(files, name)
+	if err != nil {
+		return err
+	}
+	target := filepath.Join(s.dir, name)
+	_, err = os.Stat(target)
+	isGiven := err == nil && !slices.Contains(ownFiles, name)
+	if isGiven {
+		return nil
+	}
+	err = os.MkdirAll(filepath.Dir(target), 0o755)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(target, text, 0o644)
+}
+
+// compile returns the path of the test's program, or else an error with the compiler's messages.
+func (s *submission) compile(ctx context.Context, withRace bool) (string, error) {
+	binary := filepath.Join(s.dir, "plain.exe") // Windows needs this ending.
+	if withRace {
+		binary = filepath.Join(s.dir, "race.exe")
+	}
+	// With -trimpath, all submissions share the compiled lab. With -p=1, the compilers fit a small memory.
+	command := exec.CommandContext(ctx, "go", "test", "-c", "-trimpath", "-vet=off", "-p=1", fmt.Sprint("-race=", withRace), "-o", binary)
+	command.Dir = s.dir
+	command.Env = append(command.Environ(), "GOPROXY=off", "GOWORK=off", "GOFLAGS=")
+	command.WaitDelay = time.Second
+	output, err := command.CombinedOutput()
+	if err != nil {
+		return "", fmt.Errorf("%w\n%s", err, output)
+	}
+	return binary, nil
+}
+
+// compileWithRace also starts the program, because some containers forbid the race detector's layout of memory.
+func (s *submission) compileWithRace(ctx context.Context) (string, error) {
+	binary, err := s.compile(ctx, true)
+	if err != nil {
+		return "", err
+	}
+	ctx, cancel := context.WithTimeout(ctx, stepLimit)
+	defer cancel()
+	start := exec.CommandContext(ctx, binary, "-test.list=TestLab")
+	start.Env = append(start.Environ(), "GORACE=atexit_sleep_ms=0 exitcode=0")
+	return binary, start.Run()
+}
