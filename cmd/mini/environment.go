@@ -12,9 +12,7 @@ import (
 type environment struct {
 	self    Member
 	machine stateMachine
-	// mu is the server's mutex. Anything may happen between an Unlock and the next Lock. The struct around
-	// the interface lets you write sync.NewCond(&r.mu), as with a sync.Mutex.
-	mu struct{ sync.Locker }
+	lockingEnvironment
 	// persist returns when the state is on the disk. Two calls of persist must not overlap.
 	persist func(state persistentState)
 	// call runs an exported method of another server's Raft, such as "RequestVote", and waits for the reply.
@@ -22,6 +20,13 @@ type environment struct {
 	call func(to Member, method string, args, reply any) error
 	// random is not safe for concurrent use.
 	random *rand.Rand
+}
+
+// lockingEnvironment is a type of its own, so that any field mu that you add takes precedence over this one.
+type lockingEnvironment struct {
+	// mu is the server's mutex. The term and the role can change between an Unlock and the next Lock, so check them
+	// again. The struct around the interface lets you write sync.NewCond(&r.mu), as with a sync.Mutex.
+	mu struct{ sync.Locker }
 }
 
 // persistentState is what survives a crash (Figure 2).

@@ -66,9 +66,7 @@ func (r *Raft) isDisruptive(args RequestVoteArgs) bool {
 }
 
 // isMember reports whether this server's latest list of members includes it.
-func (r *Raft) isMember() bool {
-	return slices.Contains(r.log.members(), r.self)
-}
+func (r *Raft) isMember() bool { return slices.Contains(r.log.members(), r.self) }
 
 // peers returns the other members.
 func (r *Raft) peers() []Member {

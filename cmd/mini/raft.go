@@ -144,9 +144,7 @@ func (r *Raft) commit(index int) {
 }
 
 // isMajority reports whether count servers are more than half of the members. Any two majorities share a server.
-func isMajority(count int, members []Member) bool {
-	return count > len(members)/2
-}
+func isMajority(count int, members []Member) bool { return count > len(members)/2 }
 
 // --- Leader election (§5.2) ---
 

@@ -11,6 +11,7 @@ func (w *world) advanceCommitted(t *termRecord) {
 	members := t.log.members()
 	w.commitThrough(t, t.storedOnMajority(members))
 	// A leader that sends before it saves may already count by a list of members that the lab has not seen yet.
+	// That is safe, because a majority with one more member overlaps every majority of the saved list.
 	mayAddMember := t.committed > 0 && slices.Equal(members, w.committedMembers())
 	if mayAddMember {
 		for _, newcomer := range without(w.nodes, w.members()) {
@@ -70,7 +71,7 @@ func (w *world) checkCommitted(n *node, action string, index int) {
 
 const (
 	commitSavedRule = "Commit only what is saved (Figure 2, State)"
-	harmlessRemark  = "\nEvery member has that entry, so this commit does no harm. But this lab allows only Figure 2's rule."
+	harmlessRemark  = "\nEvery member has that entry, so this commit does no harm. That you must still wait is a rule of this lab."
 )
 
 // failLeadersCommit finds the rule that a leader has broken by committing an index too early.

@@ -9,8 +9,9 @@ const majorityRule = "A leader needs a majority (§5.2)"
 
 // termRecord is what has happened in one term.
 type termRecord struct {
-	candidates     map[*node]Log    // with each candidate's log at the start of its election
-	votedFor       map[*node]string // the settled votes
+	unsettled      map[*node]State // see votes.go
+	votedFor       map[*node]string
+	votedWith      map[*node]Log // each node's log when it saved its vote
 	hasVoteArrived map[link]bool
 	leader         *node
 	// These fields explain a lack of progress.
@@ -27,7 +28,8 @@ type termRecord struct {
 func (w *world) term(term int) *termRecord {
 	if w.terms[term] == nil {
 		w.terms[term] = &termRecord{
-			candidates:     map[*node]Log{},
+			unsettled:      map[*node]State{},
+			votedWith:      map[*node]Log{},
 			votedFor:       map[*node]string{},
 			hasVoteArrived: map[link]bool{},
 			hasHeardLeader: map[*node]bool{},
@@ -38,6 +40,8 @@ func (w *world) term(term int) *termRecord {
 	}
 	return w.terms[term]
 }
+
+func (t *termRecord) isCandidate(n *node) bool { return t.votedFor[n] == n.ID }
 
 func (w *world) isLeader(n *node) bool { return w.term(n.saved.CurrentTerm).leader == n }
 func (n *node) isMember() bool         { return slices.Contains(n.saved.Log.members(), n.Member) }
@@ -51,13 +55,9 @@ func announce(next *chan struct{}) {
 // onElection runs when a node's vote for itself has settled.
 func (w *world) onElection(n *node) {
 	t := w.term(n.saved.CurrentTerm)
-	t.candidates[n] = n.saved.Log
 	if t.firstCandidate == nil {
 		t.firstCandidate = n
 		t.began = w.now()
-	}
-	if !n.process.isUp() { // The vote may be left over from a crash between two saves.
-		return
 	}
 	if !n.isMember() {
 		w.fail(n, "A new server waits until it is added (thesis §4.4)", "%v votes for itself, but its log does not list it as a member.", n)
@@ -74,8 +74,8 @@ func (w *world) onElection(n *node) {
 func (w *world) checkCandidate(c *call) {
 	n := c.from.node
 	t := w.term(c.Term)
-	log, isCandidate := t.candidates[n]
-	if !isCandidate {
+	log := t.votedWith[n]
+	if !t.isCandidate(n) {
 		w.fail(n, saveBeforeCallRule, "%v sends %v, but has not saved a vote for itself in that term.", n, c)
 	}
 	isOpen := t.leader == nil && n.saved.CurrentTerm == c.Term // Afterwards, the log may change and no vote counts.
@@ -93,8 +93,8 @@ func (w *world) onLeader(n *node, term int) {
 	if t.leader != nil {
 		w.fail(n, "Election Safety (Figure 3)", "%v acts as the leader of term %d, which %v has won.", n, term, t.leader)
 	}
-	log, isCandidate := t.candidates[n] // A paused goroutine may act when the node already has another log.
-	if !isCandidate {
+	log := t.votedWith[n] // A paused goroutine may act when the node already has another log.
+	if !t.isCandidate(n) {
 		w.fail(n, majorityRule, "%v acts as the leader of term %d, in which it has not even voted for itself. "+
 			"Does it check its role, with no Unlock between that check and the action?", n, term)
 	}
@@ -119,7 +119,7 @@ func (w *world) onLeader(n *node, term int) {
 
 // voters returns the members whose votes have reached a candidate.
 func (w *world) voters(n *node, t *termRecord) (voters []Member) {
-	for _, member := range t.candidates[n].members() {
+	for _, member := range t.votedWith[n].members() {
 		if member == n.Member || t.hasVoteArrived[link{w.nodeOf(member), n}] {
 			voters = append(voters, member)
 		}

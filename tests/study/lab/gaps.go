@@ -27,10 +27,9 @@ func (w *world) electionGap(group []*node) *gap {
 	for _, stage := range stages {
 		for _, term := range slices.Backward(slices.Sorted(maps.Keys(w.terms))) {
 			for _, n := range group {
-				_, isCandidate := w.terms[term].candidates[n]
 				age := w.now() - w.terms[term].began
 				isRecent := age < stepPatience || term == n.saved.CurrentTerm
-				if !isCandidate || !isRecent || age < 300*ms { // The messages of a new election may still be in flight.
+				if !w.terms[term].isCandidate(n) || !isRecent || age < 300*ms { // The messages of a new election may still be in flight.
 					continue
 				}
 				if missing := stage(n, term); missing != nil {
@@ -65,9 +64,9 @@ func (c *call) errorGap() *gap {
 
 func (w *world) unusedVictory(n *node, term int) *gap {
 	t := w.term(term)
-	voters, members := w.voters(n, t), t.candidates[n].members()
+	voters, members := w.voters(n, t), t.votedWith[n].members()
 	switch {
-	case t.leader != nil || !isMajority(voters, members):
+	case t.leader != nil || !t.isCandidate(n) || !isMajority(voters, members):
 		return nil
 	case len(members) == 1:
 		return blame(n, "%v is the only member, so its own vote is a majority. But it starts one election after another.", n)

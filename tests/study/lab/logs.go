@@ -81,7 +81,7 @@ func (w *world) checkDeletions(n *node, old Log) {
 		case w.isLeader(n):
 			w.fail(n, "Leader Append-Only (Figure 3)", "%v has won term %d, and now deletes entry %v.", n, n.saved.CurrentTerm, entry.id())
 		case n.confirmed.term == n.saved.CurrentTerm && entry.Index <= n.confirmed.index:
-			w.fail(n, rule, "%v has confirmed entry %v to its leader, and now deletes it. Was the request a late one?", n, entry.id())
+			w.fail(n, rule, "%v has confirmed entry %v to its leader, and now deletes it. Was the request a late one, or has an older state been saved late?", n, entry.id())
 		case slices.ContainsFunc(w.term(n.saved.CurrentTerm).log.Entries, entry.equals):
 			w.fail(n, rule, "%v deletes entry %v, although its leader has the same entry.", n, entry.id())
 		}

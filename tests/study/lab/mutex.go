@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-const lockingRule = "Hold the mutex only while you compute" + ofThisLab
+const lockingRule = "Unlock before you wait, return or lock again" + ofThisLab
 
 // Mutex is made of a channel, so the simulated clock runs on while a goroutine waits for it.
 type Mutex struct {

@@ -57,24 +57,20 @@ func (c *call) String() string {
 	return fmt.Sprintf("AddServer{%v}", Convert[Member](c.args.Interface()))
 }
 
-// Call runs a method of another server. The calls of a dead process never return.
+// Call runs a method of another server. The calls of a dead process fail, so that its goroutines do not pile up.
 func (p *Process) Call(to Member, method string, args, result any) error {
 	p.Mutex.beforeWait("waits in r.call", "before r.call")
-	var err error
-	isAlive := false
-	p.observe(func() {
-		for !p.isUp() && !p.isDead { // A goroutine of the server may call before newRaft has returned.
-			p.w.sleep(1)
-		}
-		if p.isUp() {
-			err = p.w.exchange(p.newCall(to, method, args), args, result)
-		}
-		isAlive = !p.isDead
-	})
-	if !isAlive {
-		select {}
+	w := p.w
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for !p.isUp() && !p.isDead { // A goroutine of the server may call before newRaft has returned.
+		w.sleep(1)
 	}
-	return err
+	if p.isDead {
+		w.sleep(500 * ms)
+		return errNoReply
+	}
+	return w.exchange(p.newCall(to, method, args), args, result)
 }
 
 func (p *Process) method(name string) reflect.Value {
@@ -134,7 +130,10 @@ func (w *world) exchange(c *call, args, result any) error {
 		return w.timeOut(c)
 	}
 	w.holdReply(c)
-	if err != nil || c.from.isDead {
+	if c.from.isDead {
+		return errNoReply
+	}
+	if err != nil {
 		return err
 	}
 	w.transmit(c.from.node, answer.Interface(), result)

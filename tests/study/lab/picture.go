@@ -87,7 +87,7 @@ func (w *world) draw(r Result, at time.Duration, culprit *node, guilty entryID) 
 	p := picture{Result: r, Indexes: w.indexesNear(guilty.index), Committed: len(w.committed)}
 	end := at + at/40 + 10*ms // The margin shows a role that has only just begun.
 	start := max(0, end-longestAxis)
-	for tenths := range time.Duration(11) {
+	for tenths := range time.Duration(10) {
 		p.Axis = append(p.Axis, start+(end-start)*tenths/10)
 	}
 	for _, n := range w.nodes {

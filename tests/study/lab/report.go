@@ -46,7 +46,7 @@ func (w *world) isLive() bool { return !isWorker() && (w.story != nil || testing
 // milestone records an event that concerns all nodes, such as a fault or a new leader.
 func (w *world) milestone(format string, args ...any) { w.note(nil, format, args...) }
 
-// ofThisLab ends the name of a rule that the instructions make, and that Raft's safety does not need.
+// ofThisLab ends the name of a rule that comes from the instructions, and not from the paper.
 const ofThisLab = " (a rule of this lab)"
 
 // fail reports that a node has broken a rule, and does not return. If the node is nil, the whole cluster is to blame.

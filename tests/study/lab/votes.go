@@ -27,9 +27,9 @@ func (w *world) checkSavedVote(n *node, old State) {
 	if vote != n.ID { // A candidate may save its own vote first, and its new term next.
 		w.checkVoteStays(n)
 	}
-	n.hasUnsettledVote = true
+	w.term(term).unsettled[n] = n.saved
 	w.after(1, func() {
-		if n.process.isUp() { // After a crash, the vote settles when the node has restarted.
+		if n.process.isUp() && n.saved.CurrentTerm == term { // After a crash, the vote settles when the node has restarted.
 			w.settleVote(n, term)
 		}
 	})
@@ -48,22 +48,25 @@ func (w *world) checkVoteStays(n *node) {
 
 func (t *termRecord) isWonBy(id string) bool { return t.leader != nil && t.leader.ID == id }
 
-// settleVote judges a node's last save, unless that save has another term.
+// settleVote judges a node's last saved vote of a term.
 func (w *world) settleVote(n *node, term int) {
-	if !n.hasUnsettledVote || n.saved.CurrentTerm != term {
+	t := w.term(term)
+	state, isUnsettled := t.unsettled[n]
+	if !isUnsettled {
 		return
 	}
-	n.hasUnsettledVote = false
-	t := w.term(term)
-	if n.process.isUp() { // Otherwise a crash may have come between two saves.
+	delete(t.unsettled, n)
+	isLastWord := n.process.isUp() && n.saved.CurrentTerm == term // Otherwise a crash or a newer term may have followed at once.
+	if isLastWord {
 		w.checkVoteStays(n)
 		w.checkVoteIsNew(n, t)
 	}
 	if t.votedFor[n] != "" {
 		return
 	}
-	t.votedFor[n] = n.saved.VotedFor
-	if n.saved.VotedFor == n.ID {
+	t.votedFor[n] = state.VotedFor
+	t.votedWith[n] = state.Log
+	if state.VotedFor == n.ID && isLastWord {
 		w.onElection(n)
 	}
 }
@@ -92,6 +95,10 @@ func (n *node) restartHint() string {
 func (w *world) onVoteGranted(c *call, before State) {
 	n := c.to
 	t := w.term(c.Term)
+	if t.votedFor[n] == "" && n.saved.CurrentTerm > c.Term { // With a newer saved term, it can never vote in this term again.
+		t.votedFor[n] = c.CandidateID
+		t.votedWith[n] = Log{}
+	}
 	vote := t.votedFor[n]
 	if vote == "" {
 		w.fail(n, saveBeforeReplyRule, "%v grants %v its vote in term %d, but has not saved that vote.", n, c.from, c.Term)
@@ -105,10 +112,11 @@ func (w *world) onVoteGranted(c *call, before State) {
 		return
 	}
 	n.process.timer.mustReset(w.now(), "has granted a vote")
-	own := before.Log.last()
-	isSameLog := own == n.saved.Log.last() // Otherwise the log has changed during a pause, before or after the vote.
-	if isSameLog && !c.isUpToDate(own) {
-		w.fail(n, "Election restriction (§5.4.1)", "%v votes for %v, whose log ends with %d@%d. Its own log ends with %v, and is more up-to-date.",
+	own := t.votedWith[n].last()
+	mayHaveGrown := t.leader != nil && own != before.Log.last() // One save may have the vote, and then the winner's entries.
+	if vote == c.CandidateID && !mayHaveGrown && !c.isUpToDate(own) {
+		w.fail(n, "Election restriction (§5.4.1)", "%v votes for %v, whose log ends with %d@%d. Its own log ends with %v, and is more up-to-date. "+
+			"Does it compare the last terms first, and with no Unlock between the comparison and the vote?",
 			n, c.from, c.LastLogIndex, c.LastLogTerm, own)
 	}
 }

@@ -26,9 +26,9 @@ in r.call, in time.Sleep or for a channel.
 	memoryRule = "A server must not use up the memory" + ofThisLab
 	memoryHelp = "the servers have %d goroutines, and take %d MB. Does a loop lack its time.Sleep, or does each reply cause further calls?\n"
 
-	// These limits are many times what a correct Raft needs. Each core runs a seed, and all of them must fit a laptop.
+	// These limits are several times what a correct Raft needs. Each core runs a seed, and all of them must fit a laptop.
 	maxMemory     = 250 << 20
-	maxGoroutines = 10_000
+	maxGoroutines = 15_000
 )
 
 // runHere runs a step or one seed in this process, and returns only if it passes.

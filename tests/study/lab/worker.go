@@ -73,7 +73,7 @@ func work(t *testing.T, subject program, story func(*Cluster)) {
 	for range job.Count {
 		publish(runHere(t, subject, job, story))
 		job.Seed++
-		if usedMemory() > maxMemory/2 || runtime.NumGoroutine() > maxGoroutines/5 {
+		if usedMemory() > maxMemory/2 || runtime.NumGoroutine() > maxGoroutines/10 {
 			return
 		}
 	}

@@ -78,7 +78,6 @@ type node struct {
 	files, durableFiles map[string]*file
 	saved               State // what would survive a power loss now
 	savedAt             time.Duration
-	hasUnsettledVote    bool          // see votes.go
 	termBegan           time.Duration // when the saved term last changed
 	contact             *node         // the node that --join names, or nil
 	dropsJoinFlag       bool          // The node restarts without --join.
