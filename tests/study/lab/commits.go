@@ -1,8 +1,11 @@
 package lab
 
-import (
-	"maps"
-	"slices"
+import "slices"
+
+const (
+	followerCommitRule = "A follower commits only what its leader has committed (Figure 2, AppendEntries 5)"
+	commitSavedRule    = "Commit only what is saved (Figure 2, State)"
+	harmlessRemark     = "\nEvery member has that entry, so this commit does no harm. That you must still wait is a rule of this lab."
 )
 
 // advanceCommitted applies the paper's rule to the disks. An entry is committed, with all entries before it, once a
@@ -64,15 +67,9 @@ func (w *world) checkCommitted(n *node, action string, index int) {
 	if index > log.last().index {
 		w.fail(n, commitSavedRule, "%v %s %d, but its saved log ends with entry %v.", n, action, index, log.last())
 	}
-	w.fail(n, "A follower commits only what its leader has committed (Figure 2, AppendEntries 5)",
-		"%v %s %v, but only %d entries are committed. It does not lead term %d, so only a LeaderCommit may raise its commitIndex.",
+	w.fail(n, followerCommitRule, "%v %s %v, but only %d entries are committed. It does not lead term %d, so only a LeaderCommit may raise its commitIndex.",
 		n, action, log.idAt(index), len(w.committed), n.saved.CurrentTerm)
 }
-
-const (
-	commitSavedRule = "Commit only what is saved (Figure 2, State)"
-	harmlessRemark  = "\nEvery member has that entry, so this commit does no harm. That you must still wait is a rule of this lab."
-)
 
 // failLeadersCommit finds the rule that a leader has broken by committing an index too early.
 func (w *world) failLeadersCommit(n *node, action string, index int) {
@@ -137,72 +134,4 @@ func (w *world) checkLastNewEntry(n *node, index int) {
 	w.fail(n, "Commit at most through the last new entry (Figure 2, AppendEntries 5)",
 		"%v commits its entry %v after %v. That request proves only that the logs match through index %d. "+
 			"The later entries of %v may be left over from another leader.", n, n.saved.Log.idNear(index), c, c.lastNew(), n)
-}
-
-// OnApply judges an entry that the server applies. The server may skip entries without a command.
-func (p *Process) OnApply(entry Entry) {
-	const orderRule = "Apply each entry once, in order (Figure 2, All Servers)"
-	p.observe(func() {
-		w := p.w
-		w.note(p.node, "%v applies entry %v", p, entry.id())
-		w.checkCommitted(p.node, "applies entry", entry.Index)
-		if entry.Index <= p.lastApplied || p.lacksCommandThrough(entry.Index-1) {
-			w.fail(p.node, orderRule, "%v applies entry %d, but apply and restore have left its state machine at index %d.",
-				p, entry.Index, p.lastApplied)
-		}
-		committed := w.committed[entry.Index-1]
-		if !entry.equals(committed) {
-			w.checkLastNewEntry(p.node, entry.Index)
-			w.fail(p.node, "State Machine Safety (Figure 3)", "%v applies %+v, but the committed entry is %+v. "+
-				"Has it committed beyond the entries that it has compared with the leader's?", p, entry, committed)
-		}
-		p.lastApplied = entry.Index
-		w.visible = max(w.visible, entry.Index)
-	})
-}
-
-// lacksCommandThrough reports whether the state machine misses a command up to a committed index.
-func (p *Process) lacksCommandThrough(index int) bool {
-	missing := p.w.committed[min(p.lastApplied, index):index]
-	return slices.ContainsFunc(missing, func(e Entry) bool { return e.Command.Op != "" })
-}
-
-// OnRestore judges a snapshot that replaces the server's state machine.
-func (p *Process) OnRestore(snapshot Snapshot) {
-	p.observe(func() {
-		if snapshot.LastIncludedIndex > 0 {
-			p.w.note(p.node, "%v restores a snapshot through entry %v", p, snapshot.last())
-		}
-		if snapshot.LastIncludedIndex < p.lastApplied {
-			p.w.fail(p.node, "lastApplied only increases (Figure 2, State)", "%v has applied entry %d, and now restores a snapshot through entry %d.",
-				p, p.lastApplied, snapshot.LastIncludedIndex)
-		}
-		p.w.checkSnapshot(p.node, snapshot)
-		p.lastApplied = snapshot.LastIncludedIndex
-	})
-}
-
-// snapshotThrough returns the only right snapshot through a committed index.
-func (w *world) snapshotThrough(index int) Snapshot {
-	prefix := Log{Entries: w.committed[:index]}
-	values := map[string]string{}
-	for _, entry := range prefix.Entries {
-		execute(values, entry.Command)
-	}
-	return Snapshot{LastIncludedIndex: index, LastIncludedTerm: prefix.last().term, Members: prefix.members(), Values: values}
-}
-
-func (w *world) checkSnapshot(n *node, got Snapshot) {
-	const rule = "A snapshot equals the entries that it replaces (§7)"
-	index := got.LastIncludedIndex
-	w.checkCommitted(n, "has a snapshot through entry", index)
-	want := w.snapshotThrough(index)
-	switch {
-	case got.last() != want.last():
-		w.fail(n, rule, "%v has a snapshot through entry %v, but that entry is %v.", n, got.last(), want.last())
-	case !slices.Equal(got.Members, want.Members):
-		w.fail(n, rule, "%v's snapshot has the members %v, but as of its entry %d they were %v.", n, got.Members, index, want.Members)
-	case !maps.Equal(got.Values, want.Values):
-		w.fail(n, rule, "%v's snapshot has the values %.4s, but as of its entry %d they were %.4s.", n, got.Values, index, want.Values)
-	}
 }

@@ -30,6 +30,6 @@
 //   - messages.go: terms, and what a reply promises.
 //   - votes.go, elections.go, timers.go: how a leader is elected.
 //   - logs.go: saved states.
-//   - commits.go: what is committed, and what may be applied.
+//   - commits.go, applied.go: what is committed, and what the state machine may get.
 //   - progress.go: what must happen after the faults.
 package lab

@@ -14,15 +14,14 @@ type termRecord struct {
 	votedWith      map[*node]Log // each node's log when it saved its vote
 	hasVoteArrived map[link]bool
 	leader         *node
-	// These fields explain a lack of progress.
-	began                  time.Duration
-	firstCandidate         *node
-	lastSent, lastAnswered map[link]*call
-
 	hasHeardLeader map[*node]bool
 	log            Log            // the leader's log
 	stored         map[Member]int // for each server, the last entry of this term that it has saved in this term
 	committed      int            // the last entry of this term that a majority has stored, or 0
+	// These fields explain a lack of progress.
+	began                  time.Duration
+	firstCandidate         *node
+	lastSent, lastAnswered map[link]*call
 }
 
 func (w *world) term(term int) *termRecord {

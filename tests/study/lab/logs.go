@@ -18,7 +18,7 @@ func (w *world) onSave(n *node, state State) {
 	w.note(n, "%v saves %v", n, state)
 	w.checkSavedVote(n, old)
 	last := state.Log.last()
-	hasEntryOfTerm := last.term == state.CurrentTerm && last.term > 1 // Term 1 has the cluster's first entry, and no leader.
+	hasEntryOfTerm := last.term == state.CurrentTerm
 	if hasEntryOfTerm && w.term(last.term).leader == nil {
 		w.settleVote(n, last.term) // The only member of a cluster wins without a message.
 	}
@@ -28,7 +28,7 @@ func (w *world) onSave(n *node, state State) {
 	if hasNewSnapshot && state.Log.Snapshot.LastIncludedIndex <= len(w.committed) {
 		w.checkSnapshot(n, state.Log.Snapshot) // The next rules would take a wrong snapshot for a change of members.
 	}
-	if hasEntryOfTerm {
+	if hasEntryOfTerm && last.term > 1 { // Term 1 has the cluster's first entry, and no leader.
 		t := w.term(last.term)
 		if t.leader == nil {
 			w.onLeader(n, last.term)

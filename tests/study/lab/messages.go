@@ -65,6 +65,7 @@ func (w *world) onRequest(c *call) {
 	if c.LeaderID != "" && c.Term >= c.to.saved.CurrentTerm {
 		c.to.process.timer.mayReset(w.now())
 		w.term(c.Term).hasHeardLeader[c.to] = true
+		c.to.process.toldCommit = max(c.to.process.toldCommit, c.LeaderCommit)
 		if c.lastNew() < min(c.LeaderCommit, c.to.saved.Log.last().index) && c.to.saved.Log.has(c.previous()) {
 			c.to.process.lastShort = c
 		}
@@ -133,7 +134,8 @@ func (w *world) onConfirm(c *call, id entryID) {
 	n := c.to
 	if !n.saved.Log.has(id) {
 		w.fail(n, "Confirm only what is saved (Figure 2, AppendEntries 2 to 4; Figure 13)",
-			"%v's reply to %v confirms entry %v, but its saved log is %v.", n, c, id, n.saved.Log)
+			"%v's reply to %v confirms entry %v, but its saved log is %v. Does it check PrevLogIndex and PrevLogTerm, also in a heartbeat? "+
+				"Does it replace a conflicting entry, and call r.persist before it replies?", n, c, id, n.saved.Log)
 	}
 	if n.confirmed.term != c.Term || n.confirmed.index < id.index {
 		n.confirmed = entryID{id.index, c.Term}

@@ -40,7 +40,8 @@ type Process struct {
 	timer           electionTimer
 	newerTerm       int // the term of a reply that must end the server's term
 	newerTermAt     time.Duration
-	// These requests explain some failures.
+	// These fields explain some failures.
+	toldCommit   int // the highest LeaderCommit of its leaders
 	lastInvented *call
 	lastShort    *call // Its LeaderCommit and the server's log both reach beyond its last entry.
 }

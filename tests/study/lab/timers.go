@@ -30,11 +30,16 @@ func (t *electionTimer) mustReset(now time.Duration, reason string) {
 	t.reason = reason
 }
 
+// isTooEarly reports whether a server must not start an election now.
+func (w *world) isTooEarly(p *Process) bool {
+	return p.timer.mustResetAt > w.pausesEnd() && w.now()-p.timer.mustResetAt < shortestTimeout
+}
+
 // checkTimeout runs when a server starts an election.
 func (w *world) checkTimeout(p *Process) {
 	t := &p.timer
 	waited := w.now() - t.mustResetAt
-	if t.reason != "" && waited < shortestTimeout && t.mustResetAt > w.pausesEnd() {
+	if w.isTooEarly(p) {
 		w.fail(p.node, timerRule, "%v starts an election only %v after it %s. Is the reset of its timer missing there, "+
 			"or is the timeout too short? A time.Duration counts nanoseconds, so write 400*time.Millisecond.", p, waited.Round(ms), t.reason)
 	}

@@ -74,9 +74,9 @@ func (w *world) settleVote(n *node, term int) {
 // checkVoteIsNew finds a vote that has survived from an older term.
 func (w *world) checkVoteIsNew(n *node, t *termRecord) {
 	term, vote := n.saved.CurrentTerm, n.saved.VotedFor
-	hasAdoptedTerm := n.heardTerm == term && n.heardAt == n.termBegan && n.savedAt == n.termBegan
+	hasAdoptedTerm := n.heardTerm == term && n.heardAt == n.termBegan
 	isForCandidate := vote != n.ID && t.lastSent[link{w.nodeOf(memberNamed(vote)), n}] != nil
-	mayBeOwnElection := vote == n.ID && !hasAdoptedTerm
+	mayBeOwnElection := vote == n.ID && !(hasAdoptedTerm && w.isTooEarly(n.process))
 	if vote != t.votedFor[n] && !isForCandidate && !mayBeOwnElection {
 		w.fail(n, "A new term begins without a vote (Figure 2, State)", "%v saves votedFor %q in term %d, in which that server has not "+
 			`asked for its vote. Has a vote survived from an older term? A server that adopts a newer term must set votedFor to "".`, n, vote, term)
