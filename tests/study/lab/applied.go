@@ -13,7 +13,8 @@ func (p *Process) OnApply(entry Entry) {
 		w.note(p.node, "%v applies entry %v", p, entry.id())
 		w.checkCommitted(p.node, "applies entry", entry.Index)
 		if entry.Index <= p.lastApplied || p.lacksCommandThrough(entry.Index-1) {
-			w.fail(p.node, orderRule, "%v applies entry %d, but apply and restore have left its state machine at index %d.",
+			w.fail(p.node, orderRule, "%v applies entry %d, but apply and restore have left its state machine at index %d. "+
+				"Is lastApplied right after a restart and after a snapshot? Can two goroutines apply or restore at once?",
 				p, entry.Index, p.lastApplied)
 		}
 		committed := w.committed[entry.Index-1]

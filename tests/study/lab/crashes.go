@@ -96,12 +96,24 @@ func (w *world) anticipateCrash() {
 		firstLine, _, _ := strings.Cut(message, "\n")
 		_, stack, _ := strings.Cut(message, "[running")
 		stack, _, _ = strings.Cut(stack, "\n\n")
-		message = fmt.Sprintf("%s\n%v", firstLine, w.keepOwn(parseStack(stack)))
+		message = firstLine + "\n" + explainPanic(w.keepOwn(parseStack(stack)))
 	}
 	publish(w.describeFailure(w.now(), w.events[len(w.events)-1].node, crashRule, "or soon after, %s", message))
 	if isWorker() { // Otherwise the real crash follows, with the log lines that lead to it.
 		os.Exit(1)
 	}
+}
+
+// explainPanic adds the usual causes of a panic in the given log.go.
+func explainPanic(stack frames) string {
+	if stack.innermost().file != "log.go" {
+		return stack.String()
+	}
+	return stack.String() + `Your code has asked the log for an index that is beyond its last entry, or inside its snapshot.
+The number in the panic is a position in Entries, which is negative inside the snapshot. These are the usual causes:
+  - A late or repeated reply has moved nextIndex. Compute it from that call's args, and do not add or subtract.
+  - A snapshot has replaced the entry. The leader must then send the snapshot, and a follower must skip the entry.
+  - A request has lowered commitIndex, or has raised it beyond the log.`
 }
 
 // serverLog shows the output of package log only with -v. It turns must and log.Fatal into a failure.

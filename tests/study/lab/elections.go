@@ -89,13 +89,14 @@ func (w *world) onLeader(n *node, term int) {
 	if t.leader == n {
 		return
 	}
-	if t.leader != nil {
-		w.fail(n, "Election Safety (Figure 3)", "%v acts as the leader of term %d, which %v has won.", n, term, t.leader)
-	}
 	log := t.votedWith[n] // A paused goroutine may act when the node already has another log.
 	if !t.isCandidate(n) {
 		w.fail(n, majorityRule, "%v acts as the leader of term %d, in which it has not even voted for itself. "+
-			"Does it check its role, with no Unlock between that check and the action?", n, term)
+			"Does it become a follower when it adopts a newer term? Does it check its role, with no Unlock between that check and the action?", n, term)
+	}
+	if t.leader != nil {
+		w.fail(n, "Election Safety (Figure 3)", "%v acts as the leader of term %d, which %v has won. "+
+			"Does a candidate count only the granted votes of this term?", n, term, t.leader)
 	}
 	members := log.members()
 	voters := w.voters(n, t)

@@ -16,6 +16,8 @@ type gap struct {
 
 func blame(n *node, format string, args ...any) *gap { return &gap{n, format, args} }
 
+const everyMemberQuestion = " Does its loop reach every member, with a goroutine for each call?"
+
 // electionGap explains why a group has no lasting leader. Any one election may fail, so it describes the recent
 // election that has come furthest.
 func (w *world) electionGap(group []*node) *gap {
@@ -47,12 +49,12 @@ func (w *world) voteGap(group []*node, n *node, term int) *gap {
 		c := t.lastAnswered[link{n, voter}]
 		switch {
 		case t.lastSent[link{n, voter}] == nil:
-			return blame(n, "%v is a candidate in term %d, but has sent no RequestVote to %v. Does each call have its own goroutine?", n, term, voter)
+			return blame(n, "%v is a candidate in term %d, but has sent no RequestVote to %v.%s", n, term, voter, everyMemberQuestion)
 		case c != nil && c.err != nil:
 			return c.errorGap()
 		case c != nil && c.couldVote:
 			return blame(voter, "%v replies without VoteGranted to %v of %v. Yet it has voted for no other server in that term, and its own log, "+
-				"which ends with %v, is not more up-to-date.", voter, c, n, voter.saved.Log.last())
+				"which ends with %v, is not more up-to-date. Does it compare as in §5.4.1, and set the fields of *reply?", voter, c, n, voter.saved.Log.last())
 		}
 	}
 	return nil
@@ -83,10 +85,16 @@ func (w *world) heartbeatGap(group []*node, n *node, term int) *gap {
 	}
 	for _, follower := range without(group, []*node{n}) {
 		if c := t.lastSent[link{n, follower}]; c == nil || c.method == requestVote {
-			return blame(n, "%v has won term %d, but has sent no AppendEntries to %v. Does each call have its own goroutine?", n, term, follower)
+			return blame(n, "%v has won term %d, but has sent no AppendEntries to %v.%s", n, term, follower, everyMemberQuestion)
 		}
 		if c := t.lastAnswered[link{n, follower}]; c != nil && c.err != nil {
 			return c.errorGap()
+		}
+	}
+	for _, other := range w.nodes {
+		if other.saved.VotedFor == other.ID && !slices.Contains(t.log.members(), other.Member) {
+			return blame(other, "The leader %v has lost term %d. Do the elections of %v, which is not a member, depose each leader (§6)? "+
+				"Both the followers and the leader must ignore its RequestVote.", n, term, other)
 		}
 	}
 	rival := next.firstCandidate
@@ -96,9 +104,7 @@ func (w *world) heartbeatGap(group []*node, n *node, term int) *gap {
 		return blame(n, "%v has won term %d, but sends AppendEntries to itself. Does that make it a follower?", n, term)
 	case rival == n:
 		return blame(n, "%v has won term %d, but then starts another election. A leader has no election timeout.", n, term)
-	case rival != nil && !slices.Contains(t.log.members(), rival.Member):
-		return blame(rival, "%v has won term %d. Do the elections of %v, which is not a member, depose each leader (§6)?", n, term, rival)
-	case last == nil || !slices.Contains(group, rival):
+	case last == nil || !slices.Contains(group, rival) || last.sentAt > next.began:
 		return nil
 	case next.began-last.sentAt < 300*ms:
 		return blame(rival, "%v starts an election at %.4fs, although its leader %v has sent it %v at %.4fs. "+
@@ -151,7 +157,7 @@ func (w *world) entryGap(group []*node, index int) *gap {
 	id := leader.saved.Log.idNear(index)
 	if index <= len(w.committed) && leader.process.lacksCommandThrough(index) {
 		return blame(leader, "%v have saved entry %v, which is a majority. But the leader %v has applied only the entries through index %d. Does it "+
-			"update matchIndex, count its own copy, look as far as its last entry, and apply what it commits?",
+			"update matchIndex, count its own copy, look as far as its last entry, skip entries of older terms in that search, and apply what it commits?",
 			w.holders(leader.saved.Log.members(), id), id, leader, leader.process.lastApplied)
 	}
 	for _, n := range without(group, []*node{leader}) {
@@ -196,7 +202,8 @@ func (w *world) joinGap(n *node) *gap {
 	}
 	log := leader.saved.Log
 	if missing := w.followerGap(leader, n, log.last()); missing != nil {
-		return blame(missing.node, missing.format+" The last AddServer for %v has returned: %v", append(missing.args, n, n.joinError)...)
+		format := missing.format + " Does each repeated AddServer reset nextIndex? The last one for %v has returned: %v"
+		return blame(missing.node, format, append(missing.args, n, n.joinError)...)
 	}
 	if !slices.Contains(log.members(), n.Member) {
 		return blame(leader, "%v has the log of the leader %v, which does not add it. The last AddServer has returned: %v", n, leader, n.joinError)

@@ -22,12 +22,12 @@ func (w *world) onSave(n *node, state State) {
 	if hasEntryOfTerm && w.term(last.term).leader == nil {
 		w.settleVote(n, last.term) // The only member of a cluster wins without a message.
 	}
-	w.checkLogMatching(n)
-	w.checkDeletions(n, old.Log)
 	hasNewSnapshot := state.Log.Snapshot.last() != old.Log.Snapshot.last()
 	if hasNewSnapshot && state.Log.Snapshot.LastIncludedIndex <= len(w.committed) {
-		w.checkSnapshot(n, state.Log.Snapshot) // The next rules would take a wrong snapshot for a change of members.
+		w.checkSnapshot(n, state.Log.Snapshot) // The next rules would take a wrong snapshot for a deletion, or a change of members.
 	}
+	w.checkLogMatching(n)
+	w.checkDeletions(n, old.Log)
 	if hasEntryOfTerm && last.term > 1 { // Term 1 has the cluster's first entry, and no leader.
 		t := w.term(last.term)
 		if t.leader == nil {
@@ -53,7 +53,7 @@ func (w *world) checkLogMatching(n *node) {
 		switch {
 		case entry.Index != previous.index+1 || entry.Term < previous.term:
 			w.fail(n, matchingRule, "%v saves entry %v right after entry %v. Indexes must rise by 1, and terms must not fall. "+
-				"Does a leader set Index and Term? Does a follower check PrevLogIndex, and skip the entries that it has?", n, entry.id(), previous)
+				"Does a leader set Index and Term? Does a follower check PrevLogIndex, skip the entries that it has, and delete all entries from a conflict on?", n, entry.id(), previous)
 		case !isKnown:
 			w.entries[entry.id()] = linkedEntry{entry, previous}
 		case !entry.equals(first.Entry):
@@ -90,7 +90,7 @@ func (w *world) checkDeletions(n *node, old Log) {
 
 // checkMemberChange compares a leader's new log with its previous log, which is still in t.
 func (w *world) checkMemberChange(n *node, t *termRecord) {
-	const rule = "One change of members at a time (thesis §4.1, and its correction of 2015)"
+	const rule = "One change of members at a time (thesis §4.1, and the conditions in part 4)"
 	before := t.log.members()
 	after := n.saved.Log.members()
 	if slices.Equal(before, after) {

@@ -15,7 +15,7 @@ const (
 func (w *world) onSend(c *call) {
 	n := c.from.node
 	if c.Term > n.saved.CurrentTerm {
-		w.fail(n, saveBeforeCallRule, "%v sends %v, but has saved only term %d. Has it called r.persist since its term changed?", n, c, n.saved.CurrentTerm)
+		w.fail(n, saveBeforeCallRule, "%v sends %v, but has saved only term %d. Has it called r.persist since its term changed, and waited for that to return?", n, c, n.saved.CurrentTerm)
 	}
 	if c.CandidateID != n.ID && c.LeaderID != n.ID {
 		w.fail(n, argumentsRule, "%v sends %v, whose CandidateID or LeaderID is not its r.self.ID.", n, c)
@@ -123,7 +123,7 @@ func (w *world) checkTerms(c *call, r reply, termBefore int) {
 	case isOutdated && isAccepted:
 		w.fail(n, "Reject older terms (§5.1)", "%v has saved term %d, but accepts %v.", n, termBefore, c)
 	case isOutdated && r.Term < termBefore:
-		w.fail(n, "A reply has the current term (Figure 2, Results)", "%v has saved term %d, but its reply.Term is %d.", n, termBefore, r.Term)
+		w.fail(n, "A reply has the current term (Figure 2, Results)", "%v has saved term %d, but its reply.Term is %d. Does it set that field of *reply before each return?", n, termBefore, r.Term)
 	case mustAdopt && n.saved.CurrentTerm < c.Term:
 		w.fail(n, newerTermRule, "%v replies to %v, but has saved only term %d. Does it adopt a newer term, and then call r.persist?", n, c, n.saved.CurrentTerm)
 	}

@@ -127,7 +127,7 @@ func (p *Process) enter(f func()) {
 	defer func() {
 		problem := recover()
 		if problem != nil {
-			p.w.fail(p.node, crashRule, "%v panics: %v\n%v", p, problem, p.w.ownFrames(callers(allFrames)))
+			p.w.fail(p.node, crashRule, "%v panics: %v\n%s", p, problem, explainPanic(p.w.ownFrames(callers(allFrames))))
 		}
 	}()
 	p.w.unlocked(f)

@@ -60,7 +60,7 @@ func TestFailedSeedGivesWayToAShorterOneThatRepeatsAndIsDrawn(t *testing.T) {
 
 	output, _ := h.run("test", "-part=2", "-steps=false")
 
-	require.Contains(t, output, "breaks the same rule more plainly")
+	require.Contains(t, output, "breaks the same rule, and is shown instead")
 	verdict := regexp.MustCompile(`Broken rule: .*\n.*`).FindString(output)
 	command := regexp.MustCompile(`To repeat it: go (.*)`).FindStringSubmatch(output)
 	repeated, _ := h.run(strings.Fields(command[1])...)

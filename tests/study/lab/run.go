@@ -179,7 +179,7 @@ func printFailedSeed(first Result) {
 	fmt.Printf("%v fails in the random run with seed %d.\n", first.Part, first.Seed)
 	r := shortest(first)
 	if r.Seed != first.Seed {
-		fmt.Printf("That run has %d events. Seed %d breaks the same rule more plainly, in %d events.\n", first.Events, r.Seed, r.Events)
+		fmt.Printf("That run has %d events. Seed %d breaks the same rule, and is shown instead. It has %d events.\n", first.Events, r.Seed, r.Events)
 	}
 	fmt.Println()
 	printFailure(withEvents(r))

@@ -41,7 +41,7 @@ func (w *world) checkTimeout(p *Process) {
 	waited := w.now() - t.mustResetAt
 	if w.isTooEarly(p) {
 		w.fail(p.node, timerRule, "%v starts an election only %v after it %s. Is the reset of its timer missing there, "+
-			"or is the timeout too short? A time.Duration counts nanoseconds, so write 400*time.Millisecond.", p, waited.Round(ms), t.reason)
+			"or is the timeout too short? A time.Duration counts nanoseconds, so write time.Now().Add(400*time.Millisecond).", p, waited.Round(ms), t.reason)
 	}
 	if t.mayResetAt == t.mustResetAt {
 		t.timeouts = append(t.timeouts, waited)

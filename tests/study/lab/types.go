@@ -154,7 +154,7 @@ func (m Member) String() string   { return m.ID }
 func (c Command) String() string {
 	value := strings.TrimSpace(c.Value)
 	if c.Op == "get" || c.Op == "del" {
-		value = "(request " + strings.TrimPrefix(value, "v") + ")"
+		value = "(request " + value + ")"
 	}
 	return strings.TrimSpace(c.Op + " " + c.Key + " " + value)
 }

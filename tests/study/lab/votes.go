@@ -27,6 +27,9 @@ func (w *world) checkSavedVote(n *node, old State) {
 	if vote != n.ID { // A candidate may save its own vote first, and its new term next.
 		w.checkVoteStays(n)
 	}
+	if vote != "" && vote != n.ID { // The reset for a vote comes with its save, even if the reply then lacks VoteGranted.
+		n.process.timer.mayReset(w.now())
+	}
 	w.term(term).unsettled[n] = n.saved
 	w.after(1, func() {
 		if n.process.isUp() && n.saved.CurrentTerm == term { // After a crash, the vote settles when the node has restarted.
