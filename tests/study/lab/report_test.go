@@ -92,10 +92,3 @@ func TestPictureHasThePlaygroundsColors(t *testing.T) {
 		assert.Contains(t, pictureTemplate, fmt.Sprintf(".%s { --term: %s }", class, color))
 	}
 }
-
-func TestHintsAreShort(t *testing.T) {
-	hints, err := os.ReadFile(filepath.Join(root, "tests/study/lab/HINTS.md"))
-
-	require.NoError(t, err)
-	assert.LessOrEqual(t, len(strings.Fields(string(hints))), 900)
-}

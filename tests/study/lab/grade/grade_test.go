@@ -3,7 +3,9 @@ package main
 import (
 	"context"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -126,6 +128,20 @@ func TestSubmissionThatPrintsWithoutEndGetsResultsAtTheLimit(t *testing.T) {
 
 	assert.Zero(t, result.Score)
 	assert.Contains(t, result.Output, tooLate)
+}
+
+func TestCommandOfTheTeachersPageGradesAClass(t *testing.T) {
+	class := filepath.Dir(newStudent(t))
+	page, err := os.ReadFile("tests/study/lab/grade/README.md")
+	require.NoError(t, err)
+	loop := regexp.MustCompile(`(?m)^for student in .*`).FindString(string(page))
+	require.Contains(t, loop, "../submissions")
+
+	output, err := exec.Command("bash", "-ec", strings.Replace(loop, "../submissions", class, 1)).CombinedOutput()
+
+	require.NoError(t, err, string(output))
+	assert.Contains(t, string(output), "0 of 100 points")
+	assert.FileExists(t, filepath.Join(class, "001.json"))
 }
 
 func TestResultsHaveGradescopesNames(t *testing.T) {

@@ -1,0 +1,40 @@
+package lab
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func readHints(t *testing.T) string {
+	hints, err := os.ReadFile(filepath.Join(root, "tests/study/lab/HINTS.md"))
+	require.NoError(t, err)
+	return string(hints)
+}
+
+func TestHintsAreShort(t *testing.T) {
+	assert.LessOrEqual(t, len(strings.Fields(readHints(t))), 900)
+}
+
+func TestCodeOfTheHintsCompilesInAFreshHandout(t *testing.T) {
+	h := newHandout(t)
+	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(readHints(t), -1)
+	require.Len(t, blocks, 3)
+	code := fmt.Sprintf(`package main
+		type PingArgs struct{ Term int }
+		type PingReply struct{ Term int }
+		func firstLine(env environment, saved persistentState) *Raft { %s return r }
+		%s
+		%s`, blocks[0][1], blocks[1][1], blocks[2][1])
+	require.NoError(t, os.WriteFile(filepath.Join(string(h), "hints.go"), []byte(code), 0o644))
+
+	output, err := h.run("vet", ".")
+
+	assert.NoError(t, err, output)
+}
