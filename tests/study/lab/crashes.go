@@ -20,7 +20,7 @@ const (
 	eventMark = 0
 )
 
-var crashStart = regexp.MustCompile(`(?m)^(panic: |fatal error: |WARNING: DATA RACE)`)
+var crashStart = regexp.MustCompile(`panic: |fatal error: |WARNING: DATA RACE`)
 
 // lastWords keeps the beginning of Go's report of a crash, or else the end of a worker's output. A server may print
 // without end.

@@ -15,7 +15,7 @@ import (
 func TestEachKindOfCrashShowsItsLineTheEventsAndTheState(t *testing.T) {
 	h := newHandout(t)
 	for statement, message := range map[string]string{
-		`panic("my words")`:               `panic: my words\s+raft.go:\d+ in \(\*Raft\).sendRequestVote`,
+		`print("."); panic("my words")`:   `panic: my words\s+raft.go:\d+ in \(\*Raft\).sendRequestVote`,
 		`must(errors.New("my words"))`:    `my words\s+main.go:\d+ in must\s+raft.go:\d+ in \(\*Raft\).sendRequestVote`,
 		`println("my words"); os.Exit(3)`: `exit status 3.*my words.*\s+raft.go:\d+ calls os.Exit`,
 	} {

@@ -80,10 +80,14 @@ func (w *world) checkVoteIsNew(n *node, t *termRecord) {
 	hasAdoptedTerm := n.heardTerm == term && n.heardAt == n.termBegan
 	isForCandidate := vote != n.ID && t.lastSent[link{w.nodeOf(memberNamed(vote)), n}] != nil
 	mayBeOwnElection := vote == n.ID && !(hasAdoptedTerm && w.isTooEarly(n.process))
-	if vote != t.votedFor[n] && !isForCandidate && !mayBeOwnElection {
-		w.fail(n, "A new term begins without a vote (Figure 2, State)", "%v saves votedFor %q in term %d, in which that server has not "+
-			`asked for its vote. Has a vote survived from an older term? A server that adopts a newer term must set votedFor to "".`, n, vote, term)
+	if vote == t.votedFor[n] || isForCandidate || mayBeOwnElection {
+		return
 	}
+	if n.heardTerm > term {
+		w.fail(n, newerTermRule, "%v has got a message of term %d, but saves votedFor %q in its old term %d.", n, n.heardTerm, vote, term)
+	}
+	w.fail(n, "A new term begins without a vote (Figure 2, State)", "%v saves votedFor %q in term %d, in which that server has not "+
+		`asked for its vote. Has a vote survived from an older term? A server that adopts a newer term must set votedFor to "".`, n, vote, term)
 }
 
 // restartHint applies to the first save of a process, which may have lost the state of its start.

@@ -101,6 +101,28 @@ func TestOnlyTheStudentsOwnFilesCount(t *testing.T) {
 	r := gradeQuickly(t, filepath.Dir(folder)) // The files are one folder down.
 
 	assert.EqualValues(t, maxPoints, r.Score, r.Output)
+	assert.Contains(t, r.Output, "store.go is a given file")
+}
+
+func TestResultsNameTheGradedOneOfSeveralFolders(t *testing.T) {
+	folder := newStudent(t)
+	for _, name := range []string{".backup/raft.go", "first/raft.go", "second/raft.go"} {
+		writeFile(t, folder, name, "This does not compile.")
+	}
+
+	r := gradeQuickly(t, folder)
+
+	assert.Contains(t, r.Output, "Only first is graded")
+}
+
+func TestResultsSayThatTheTimeLimitWasReached(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+
+	r, err := grade(ctx, newStudent(t, ownFiles...), quickPlan)
+
+	require.NoError(t, err)
+	assert.Equal(t, limitNote, r.Output)
 }
 
 func TestWorkerThatEndsWithoutAResultHasNotPassed(t *testing.T) {

@@ -6,11 +6,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
 	"log"
 	"os"
+	"os/signal"
 	"time"
 )
 
@@ -26,18 +28,21 @@ func main() {
 	if flags.NArg() != 1 || *limit <= 0 {
 		log.Fatal(usage)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), *limit)
+	interruptible, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer stop()
+	ctx, cancel := context.WithTimeout(interruptible, *limit)
 	defer cancel()
 
 	r, err := grade(ctx, flags.Arg(0), fullPlan)
-	if err != nil {
-		log.Fatal(err)
-	}
-	err = r.write(*resultsPath)
+	err = cmp.Or(context.Cause(interruptible), err) // After Ctrl-C, the score would be too low.
 	if err != nil {
 		log.Fatal(err)
 	}
 	fmt.Printf("%s: %g of %d points\n%s", flags.Arg(0), r.Score, maxPoints, r.Output)
+	err = r.write(*resultsPath)
+	if err != nil {
+		log.Fatal(err)
+	}
 }
 
 // grade returns an error only if the grading itself cannot work. Whatever the student has written gets results.

@@ -21,7 +21,8 @@ const (
 	// stepLimit ends a step that the lab's own watchdog misses, such as one that hangs in an init function. A correct
 	// step needs a hundredth of this time.
 	stepLimit = 15 * time.Second
-	tooLate   = "The grading has run out of time before this test had ended."
+	tooLate   = "This test has not ended in time, so it scores 0."
+	limitNote = "The grading has reached its time limit, and the unfinished tests score 0.\n"
 )
 
 // plan has the numbers of seeds for each part.
@@ -38,6 +39,10 @@ func (s *submission) score(ctx context.Context, p plan) (*results, error) {
 	}
 	r := &results{Output: s.notes, Tests: []test{}}
 	plain, err := s.compile(ctx, false)
+	if ctx.Err() != nil {
+		r.Output += limitNote
+		return r, nil
+	}
 	if err != nil {
 		r.Output += "The submission does not compile: " + shorten(err.Error())
 		return r, nil
@@ -51,6 +56,9 @@ func (s *submission) score(ctx context.Context, p plan) (*results, error) {
 		r.Tests = append(r.Tests, g.scoreRandomRuns(ctx, part))
 	}
 	r.Output = s.notes + lab.DescribeLocking(g.passedSeeds)
+	if ctx.Err() != nil {
+		r.Output += limitNote
+	}
 	r.finish()
 	return r, nil
 }

@@ -23,7 +23,7 @@ type submission struct {
 }
 
 func newSubmission(folder string) (*submission, error) {
-	top, err := findTop(folder)
+	tops, err := findTops(folder)
 	if err != nil {
 		return nil, err
 	}
@@ -32,7 +32,10 @@ func newSubmission(folder string) (*submission, error) {
 		return nil, err
 	}
 	s := &submission{dir: dir}
-	err = s.fill(top)
+	if len(tops) > 1 {
+		s.notes = fmt.Sprintf("Several folders have a raft.go. Only %s is graded.\n", tops[0])
+	}
+	err = s.fill(filepath.Join(folder, tops[0]))
 	if err != nil {
 		_ = os.RemoveAll(dir)
 		return nil, err
@@ -40,19 +43,23 @@ func newSubmission(folder string) (*submission, error) {
 	return s, nil
 }
 
-// findTop returns the outermost folder with a raft.go, because students often submit a folder within a folder.
-func findTop(folder string) (string, error) {
-	_, err := os.ReadDir(folder)
+// findTops returns the outermost folders with a raft.go, because students often submit a folder within a folder.
+func findTops(folder string) (tops []string, err error) {
+	_, err = os.ReadDir(folder)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	for _, pattern := range []string{"raft.go", "*/raft.go", "*/*/raft.go"} {
-		found, _ := fs.Glob(os.DirFS(folder), pattern) // The patterns are valid.
-		if len(found) > 0 {
-			return filepath.Join(folder, filepath.Dir(found[0])), nil
+	const maxDepth = 4
+	for depth := range maxDepth {
+		found, _ := fs.Glob(os.DirFS(folder), strings.Repeat("[^.]*/", depth)+"raft.go") // The pattern is valid.
+		for _, name := range found {
+			tops = append(tops, filepath.Dir(name))
+		}
+		if len(tops) > 0 {
+			return tops, nil
 		}
 	}
-	return folder, nil
+	return []string{"."}, nil
 }
 
 // fill writes the handout, and adds the student's Go files, unless they are tests or would replace a given file.
@@ -90,9 +97,12 @@ func (s *submission) take(files fs.FS, name string) error {
 		return err
 	}
 	target := filepath.Join(s.dir, name)
-	_, err = os.Stat(target)
+	given, err := os.ReadFile(target)
 	isGiven := err == nil && !slices.Contains(ownFiles, name)
 	if isGiven {
+		if !slices.Equal(strings.Fields(string(given)), strings.Fields(string(text))) {
+			s.notes += fmt.Sprintf("%s is a given file, so the changes to it are ignored.\n", name)
+		}
 		return nil
 	}
 	err = os.MkdirAll(filepath.Dir(target), 0o755)
