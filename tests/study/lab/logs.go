@@ -19,7 +19,7 @@ func (w *world) onSave(n *node, state State) {
 	w.checkSavedVote(n, old)
 	last := state.Log.last()
 	hasEntryOfTerm := last.term == state.CurrentTerm
-	if hasEntryOfTerm && w.term(last.term).leader == nil {
+	if hasEntryOfTerm && last != old.Log.last() && w.term(last.term).leader == nil {
 		w.settleVote(n, last.term) // The only member of a cluster wins without a message.
 	}
 	hasNewSnapshot := state.Log.Snapshot.last() != old.Log.Snapshot.last()
