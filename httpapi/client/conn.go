@@ -146,7 +146,7 @@ func (p *pool) dropAll() {
 //
 // When thousands of clients connect at once, a node's queue of TLS handshakes is longer than dialTimeout. A client that
 // always started over would never reach its front. So one handshake per address is patient: its attempt times out as
-// usual, but the handshake goes on, and a later attempt gets the connection.
+// usual, but the handshake continues, and a later attempt gets the connection.
 func (p *pool) open(ctx context.Context, node string) (_ *conn, accepted bool, _ error) {
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
