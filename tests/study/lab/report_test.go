@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"dbdb/tests/study/typedlogs"
 )
 
 func TestEachKindOfCrashShowsItsLineTheEventsAndTheState(t *testing.T) {
@@ -80,6 +82,19 @@ func TestFigure8FailsInItsStep(t *testing.T) {
 	assert.Error(t, err)
 	assert.Contains(t, output, "Broken rule: Count replicas only for entries of the current term")
 	assert.NotContains(t, output, harmlessRemark)
+}
+
+func TestPlaygroundReadsTheLogsOfAFailure(t *testing.T) {
+	h := newHandout(t)
+	h.solveWith(t, findMutant(t, "2-figure-8"))
+	output, _ := h.run("test", "-run=Figure8") // TestFigure8FailsInItsStep checks the failure.
+	_, report, _ := strings.Cut(output, "What the nodes have saved")
+
+	answer := typedlogs.Ask(report)
+
+	require.Empty(t, answer.Mistake)
+	require.Len(t, answer.Servers, 3)
+	assert.Equal(t, typedlogs.Log{1, 3}, answer.Servers[1].Log)
 }
 
 func TestPictureHasThePlaygroundsColors(t *testing.T) {

@@ -2,10 +2,11 @@
 // election, which entries can be lost, and how a winner repairs the logs. The elections run on the production code.
 // The answers call the servers n1, n2 and so on, and the playground's page substitutes the student's labels.
 //
-//   - parse.go: the steps from the typed text to the servers. Read it before the next three files.
+//   - parse.go: the steps from the typed text to the servers. Read it before the next four files.
 //   - rows.go: a plain row: its remarks, its label and its terms.
 //   - header.go: the row of indexes.
 //   - entries.go: rich entries, which hold an index or a command beside the term.
+//   - lablines.go: the lines in which the lab's test reports the nodes' logs.
 //   - readings.go: the notes about text that is ignored, or that has a second meaning.
 //   - cluster.go: the servers, and the command that starts them.
 //   - log.go: the rules for logs, and the proof that entries are never lost.

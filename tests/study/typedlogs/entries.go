@@ -20,6 +20,7 @@ var (
 	number               = regexp.MustCompile(`\d+`)                                     // "12"
 	namedTerm            = regexp.MustCompile(`(?i)"?\b(?:term"?\s*[:=]?\s*|t)(\d+)\b`)  // "T2" or "term: 2"
 	namedIndex           = regexp.MustCompile(`(?i)"?\b(?:index|idx)"?\s*[:=]?\s*(\d+)`) // "index: 5" or "idx=5"
+	indexAtTerm          = regexp.MustCompile(`\d@\d`)                                   // "3@2"
 	group                = regexp.MustCompile(`[(<{[][^()<>{}[\]]*[)>}\]]`)              // the inner brackets of "[(1, 2)]"
 	commandAfterTerm     = regexp.MustCompile(`[\d†](?:\s*\(c[ c\d]*\)|(?:\s+c+)+)`)     // "2 c" or "2 (c)" in a mask
 	commandWithArguments = regexp.MustCompile(`c[ c\d]*`)                                // "ccc c 5", the mask of "set x 5"
@@ -168,7 +169,11 @@ func (p *picture) findTermPosition() (int, error) {
 	}
 	leftStart, leftFits := p.indexesAt(0)
 	rightStart, rightFits := p.indexesAt(1)
+	hasAtSign := func(r row) bool { return indexAtTerm.MatchString(r.richText) }
 	switch {
+	case leftFits && slices.ContainsFunc(p.rows, hasAtSign): // The lab, the course and the playground write index@term.
+		p.first = leftStart
+		return 1, nil
 	case leftFits && rightFits && leftStart != rightStart:
 		return 0, fmt.Errorf(`each entry is either (term, index), so that the logs begin at index %d, or (index, term), so that they begin at index %d. `+
 			`Add the line "index: %[1]d" or "index: %[2]d" above them`, rightStart, leftStart)

@@ -58,21 +58,33 @@ func parse(text string) (*picture, error) {
 		return &picture{}, fmt.Errorf("this text is too long: type at most %d logs of %d entries", maxServers, maxEntries)
 	}
 	p := &picture{lines: splitLines(text), first: notGiven}
+	read := p.readTable
+	if slices.ContainsFunc(p.lines, labLine.MatchString) {
+		read = p.readLabLines
+	}
+	if err := read(); err != nil {
+		return p, err
+	}
+	return p, p.checkServers()
+}
+
+// readTable reads logs that a student has typed, or has copied from a table.
+func (p *picture) readTable() error {
 	p.findRows()
 	p.guessHeader()
 	if err := p.readLabeledHeaders(); err != nil {
-		return p, err
+		return err
 	}
 	p.findServerNumbers()
 	if err := p.readServers(); err != nil {
-		return p, err
+		return err
 	}
 	if err := p.addOmittedEntries(); err != nil {
-		return p, err
+		return err
 	}
 	p.noteColumns()
 	p.noteReadings()
-	return p, p.checkServers()
+	return nil
 }
 
 // readServers looks for rich entries only if the rows are not plain terms, so "n1=(1,2)" stays a log of two entries.

@@ -1,0 +1,132 @@
+package typedlogs
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"dbdb/raft"
+)
+
+// This file reads the lines in which the lab's test reports what each node has saved, such as:
+//
+//	node1: term 8, votedFor "node3", log [snapshot:63@5 64@5..66@5 67@8], members [node1 node2]; is down
+//
+// The lab writes an entry as index@term. Of several entries with one term, it writes only the first and the last.
+
+var (
+	labLine = regexp.MustCompile(`(\w+): term \d+, votedFor ".*", log \[(.*?)\]`)
+	// labRange matches "snapshot:63@5", "64@5..66@5" and "67@8".
+	labRange = regexp.MustCompile(`^(?:snapshot:)?\d+@\d+$|^\d+@\d+\.\.\d+@\d+$`)
+)
+
+// hiddenTerm stands for the term of an entry that a snapshot has replaced. A snapshot keeps only its last term.
+const hiddenTerm raft.Term = 0
+
+// readLabLines skips all other lines, so that a student can paste the lines around them too.
+func (p *picture) readLabLines() error {
+	for k, line := range p.lines {
+		match := labLine.FindStringSubmatch(line)
+		if match == nil {
+			continue
+		}
+		r := row{line: k + 1}
+		log, err := parseLabLog(match[2])
+		if err != nil {
+			return atLine(r.line, err)
+		}
+		s := Server{Label: match[1], Log: log, IsDown: downRemark.MatchString(line), Toggled: p.toggleDown(r), line: r.line}
+		p.servers = append(p.servers, s)
+	}
+	p.note("Of the lab’s output, the answers use only the nodes’ logs, and which nodes are down. Each of those nodes counts as a member.")
+	p.revealHiddenTerms()
+	if err := p.skipSharedEntries(); err != nil {
+		return err
+	}
+	return p.addOmittedEntries()
+}
+
+// parseLabLog reads the text between the brackets of a log.
+func parseLabLog(text string) (Log, error) {
+	const maxIndex = maxFirst + maxEntries - 1
+	log := Log{}
+	for _, word := range strings.Fields(text) {
+		if !labRange.MatchString(word) {
+			return nil, fmt.Errorf("%.20q is no entry. The lab writes an entry as index@term", word)
+		}
+		numbers := numbersIn(word)
+		first, term := numbers[0], numbers[1]
+		last, lastTerm := numbers[len(numbers)-2], numbers[len(numbers)-1]
+		if last > maxIndex {
+			return nil, fmt.Errorf("this log is too long: there is room only up to index %d", maxIndex)
+		}
+		if term < 1 || term > maxTerm || lastTerm != term {
+			return nil, fmt.Errorf("%.20q must have one term, from 1 to %d", word, maxTerm)
+		}
+		if strings.HasPrefix(word, "snapshot:") && len(log) == 0 && first > 0 {
+			log = slices.Repeat(Log{hiddenTerm}, first-1)
+		}
+		if first != len(log)+1 || last < first {
+			return nil, fmt.Errorf("%.20q follows index %d, but the indexes of a log count up by one", word, len(log))
+		}
+		for len(log) < last {
+			log = append(log, raft.Term(term))
+		}
+	}
+	return log, nil
+}
+
+// hidden returns how many of the log's first terms are hidden.
+func (l Log) hidden() (count int) {
+	for count < len(l) && l[count] == hiddenTerm {
+		count++
+	}
+	return count
+}
+
+// revealHiddenTerms copies the terms that a snapshot hides from a log that has the snapshot's last entry. By Log
+// Matching, both logs are identical up to that entry.
+func (p *picture) revealHiddenTerms() {
+	servers := slices.Clone(p.servers)
+	slices.SortFunc(servers, func(a, b Server) int { return cmp.Compare(a.Log.hidden(), b.Log.hidden()) })
+	for k, s := range servers {
+		for _, source := range servers[:k] {
+			hidden := s.Log.hidden()
+			hasLastEntry := hidden > 0 && hidden < len(source.Log) && source.Log[hidden] == s.Log[hidden]
+			if hasLastEntry {
+				copy(s.Log[:hidden], source.Log)
+			}
+		}
+	}
+}
+
+// skipSharedEntries lets the picture begin at a later index, if the earlier terms are hidden or if the logs would not
+// fit. All logs must have the same entry at that index, so that the skipped entries change no answer.
+func (p *picture) skipSharedEntries() error {
+	shared := len(p.servers[0].Log)
+	for _, s := range p.servers {
+		shared = min(shared, s.Log.shared(p.servers[0].Log))
+	}
+	p.first = 1
+	for _, s := range p.servers {
+		firstVisible := s.Log.hidden() + 1
+		if firstVisible > max(shared, 1) {
+			return atLine(s.line, fmt.Errorf("the snapshot hides the terms before index %d, and another log may differ there", firstVisible))
+		}
+		firstToFit := len(s.Log) - maxEntries + 1
+		if firstToFit > max(shared, 1) {
+			return atLine(s.line, fmt.Errorf("this log has %d entries beyond those that all logs share, but there is room for only %d. "+
+				"Shorten it by hand", len(s.Log)-shared, maxEntries-min(shared, 1)))
+		}
+		p.first = max(p.first, firstVisible, firstToFit)
+	}
+	if p.first > maxFirst {
+		return fmt.Errorf("the snapshots end after index %d, which is the highest first index", maxFirst)
+	}
+	for k, s := range p.servers {
+		p.servers[k].Log = s.Log[p.first-1:]
+	}
+	return nil
+}
