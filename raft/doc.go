@@ -3,9 +3,10 @@
 // package replica executes those effects. This package has no goroutines, clock, files, sockets or
 // randomness of its own.
 //
-// If Raft is new to you, begin with cmd/mini, which lacks the additions that production needs. Read
-// this package with the paper beside it ("In Search of an Understandable Consensus Algorithm",
-// extended version). Six files have most of Figure 2, and are best read in this order:
+// If Raft is new to you, follow the path in README.md. It begins with a Raft that lacks the additions
+// that production needs. Read this package with the paper beside it ("In Search of an Understandable
+// Consensus Algorithm", extended version). Six files have most of Figure 2, and are best read in this
+// order:
 //
 //   - rules.go: the central rules, for voting, appending entries and committing them.
 //   - raft.go: the state of a server.

@@ -42,7 +42,9 @@ func glob(t *testing.T, patterns ...string) (paths []string) {
 // textsAboutCode returns the prose and the strings in which the study tools name Go code, by path.
 func textsAboutCode(t *testing.T) map[string]string {
 	texts := map[string]string{}
-	for _, path := range glob(t, "DESIGN.md", "kvstore/DESIGN.md", "raft/README.md", "raft/TOUR.md", "raft/CHANGING.md", "tests/study/learn/chapters/[^.]*.txt") {
+	const learn = "tests/study/learn/"
+	pages := glob(t, "DESIGN.md", "kvstore/DESIGN.md", "raft/[^.]*.md", "tests/study/counter/README.md", learn+"README.md", learn+"chapters/[^.]*.txt")
+	for _, path := range pages {
 		texts[path] = read(t, path)
 	}
 	mutants, err := mutant.All()
@@ -50,7 +52,6 @@ func textsAboutCode(t *testing.T) map[string]string {
 	for _, m := range mutants {
 		texts[mutant.Path(m.Name)] = m.Header
 	}
-	const learn = "tests/study/learn/"
 	for _, path := range glob(t, "tests/sim/play/places*.go", learn+"[^.]*.go", learn+"*/[^.]*.go", learn+"testdata/cases/*/[^.]*.go") {
 		_, literals := tokensOf(read(t, path))
 		texts[path] = strings.Join(literals, "\n")

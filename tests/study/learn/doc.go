@@ -8,7 +8,7 @@
 //	make learn GRADE=1      also fails unwritten exercises, and prints JSON; RULE=course grades all
 //	make learn RESTORE=1    restores the shipped code, and keeps yours for the next make learn
 //
-// raft/README.md describes the course and its judge for a student.
+// README.md describes the course and its judge for a student.
 //
 // # Terms
 //

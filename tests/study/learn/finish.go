@@ -78,8 +78,7 @@ This is the end of the course. Press q, and try your Raft:
   make learn RULE=vote    goes back to an exercise
   make learn RESTORE=1    restores the shipped code, and keeps yours
 
-These exercises were guided. In the lab, you write a whole Raft, with its timers, RPCs and saving:
+If you have skipped the lab, you can still write a whole Raft, with its timers, RPCs and saving:
   make lab DIR=../my-raft
-Afterwards, compare your Raft with cmd/mini. To have a store in any language judged, see
-tests/partition/judge/README.md.
+The table in raft/README.md lists what else you can do.
 `
