@@ -108,7 +108,7 @@ func (v visitor) isOnScreen(selector string) (isVisible bool) {
 
 // Each line of a file has a link, and the state that its release showed for it.
 func TestLinksOfEarlierReleasesReachTheSameState(t *testing.T) {
-	for _, release := range []string{"1.0.0", "1.1.0", "1.2.0", "1.3.0"} {
+	for _, release := range []string{"1.0.0", "1.1.0", "1.2.0", "1.3.0", "1.5.0"} {
 		t.Run(release, func(t *testing.T) { checkLinks(t, "testdata/links-"+release+".txt") })
 	}
 }
