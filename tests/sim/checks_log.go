@@ -42,6 +42,7 @@ func (c *checker) trackLog(n *node, st *raft.Status) {
 		v.touched = indexRange{}
 	}
 	if st.LastIndex+1 < from {
+		checkAppendOnly(n, st, st.LastIndex+1)
 		fail(truncationNeedsConflict, "%v's log of %d entries ends at %d", n, v.log.last(), st.LastIndex)
 	}
 	unchanged := from > v.log.last() && st.LastIndex == v.log.last()
@@ -79,6 +80,14 @@ func (c *checker) mustKeep(i raft.Index, e entryID, term raft.Term) bool {
 	return e == committed.entryID && term >= committed.inTerm
 }
 
+// checkAppendOnly checks that a server which has lost its entries starting at index from did not lose them as a leader.
+func checkAppendOnly(n *node, st *raft.Status, from raft.Index) {
+	v := &n.view
+	if v.State == raft.Leader && st.State == raft.Leader && v.Term == st.Term {
+		fail(leaderAppendOnly, "%v, leader of term %d, loses its entries from %d on", n, st.Term, from)
+	}
+}
+
 // trackTruncation checks that a server was allowed to delete its entries starting at index from,
 // and deletes them from the checker's copy.
 func (c *checker) trackTruncation(n *node, st *raft.Status, from raft.Index) {
@@ -86,9 +95,7 @@ func (c *checker) trackTruncation(n *node, st *raft.Status, from raft.Index) {
 	if from > v.log.last() {
 		return
 	}
-	if v.State == raft.Leader && st.State == raft.Leader && v.Term == st.Term {
-		fail(leaderAppendOnly, "%v, leader of term %d, loses its entries from %d on", n, st.Term, from)
-	}
+	checkAppendOnly(n, st, from)
 	for i := from; i <= v.log.last() && i <= raft.Index(len(c.committed)); i++ {
 		if c.mustKeep(i, v.log.at(i), v.Term) {
 			fail(committedStays, "%v loses entry %d@%d", n, i, v.log.at(i).term)
