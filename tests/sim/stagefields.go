@@ -40,7 +40,7 @@ func (s *Stage) Fields(m *Message) []Field {
 		return []Field{
 			field("term", b.Term, "leader’s term"),
 			field("leaderId", b.LeaderID, "so follower can redirect clients"),
-			field("prevLogIndex", b.PrevLogIndex, "index of log entry immediately preceding new ones"),
+			field("prevLogIndex", b.PrevLogIndex, prevLogIndexMeaning(b)),
 			field("prevLogTerm", b.PrevLogTerm, "term of prevLogIndex entry"),
 			field("entries[]", s.listEntries(b.Entries), "log entries to store (empty for heartbeat)"),
 			field("leaderCommit", b.LeaderCommit, "leader’s commitIndex"),
@@ -60,6 +60,14 @@ func (s *Stage) Fields(m *Message) []Field {
 		return fields
 	}
 	return extensionFields(m)
+}
+
+// prevLogIndexMeaning explains a heartbeat's prevLogIndex of 0, which a reader of Figure 2 would take for a mistake.
+func prevLogIndexMeaning(a raft.AppendEntriesArgs) string {
+	if len(a.Entries) == 0 && a.PrevLogIndex == 0 {
+		return "differs from the paper, which sends nextIndex − 1: a heartbeat here sends matchIndex, or 0 if that is behind the leader’s snapshot"
+	}
+	return "index of log entry immediately preceding new ones"
 }
 
 // extensionFields returns the fields of the messages that Figure 2 does not have.

@@ -27,6 +27,8 @@ type ServerState struct {
 	Peers  []PeerState  `json:"peers,omitempty"` // a leader's followers
 	Slow   bool         `json:"slow,omitempty"`  // whether its disk is slow
 
+	LastApplied raft.Index `json:"lastApplied,omitempty"`
+
 	Snapshot raft.Index    `json:"snapshot,omitempty"` // the last index that its snapshot covers
 	Applied  []string      `json:"applied,omitempty"`  // the contents of its state machine, such as x=1
 	Voters   []raft.NodeID `json:"voters,omitempty"`   // the voters in its configuration
@@ -105,6 +107,7 @@ func (s *Stage) describeCore(state *ServerState, core *raft.Raft) []entryID {
 	state.Role = st.State.String()
 	state.Term, state.Vote = st.Term, st.VotedFor
 	state.Commit = st.CommitIndex
+	state.LastApplied = st.LastApplied
 	state.Votes = len(st.Votes)
 	state.Quorum = st.Configuration.Quorum()
 	state.Voter = st.Configuration.IsVoter(st.ID)

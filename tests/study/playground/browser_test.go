@@ -170,8 +170,8 @@ func TestALessonHidesItsMovesUntilAsked(t *testing.T) {
 	v := visit(t, serveHere(t)+"#lessons/08-figure-8")
 	v.Resize(1280, 650)
 	var buttons []string
-	v.Read("[...document.querySelectorAll('button, summary, [role=button]')].filter((e) => e.checkVisibility()).map((e) => e.textContent)", &buttons)
-	assert.Equal(t, []string{"timeline", "code", "copy link", "Try your own moves", "⇤", "← Back", "Next →"}, buttons)
+	v.Read("[...document.querySelectorAll('button, summary, [role=button]')].filter((e) => e.checkVisibility()).map((e) => e.dataset.inspect ?? e.textContent)", &buttons)
+	assert.Equal(t, []string{"timeline", "code", "copy link", "n1", "n2", "n3", "n4", "n5", "Try your own moves", "⇤", "← Back", "Next →"}, buttons)
 	var pixels float64
 	v.Read("parseFloat(getComputedStyle(document.querySelector('.cell small')).fontSize)", &pixels)
 	assert.GreaterOrEqual(t, pixels, 15.0, "the type of an entry's term")

@@ -40,6 +40,7 @@
 //     puzzle has its own core, compiled with the puzzle's bug. During make learn, the student's functions
 //     are another core. make playground compiles the playground itself without them.
 //   - The picture is the ring of servers, with their timers, messages and clients.
+//   - The inspector shows a message or a server of the picture, under the names of the paper's Figure 2.
 //   - A band is one server's row in the Logs pane. A lane is the server's line in the Timeline pane.
 //
 // # From a click to Raft and back

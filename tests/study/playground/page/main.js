@@ -4,6 +4,7 @@ import { awaitClient, canRun, runToNextDecision, startClock, visiblePhase } from
 import { drawCode, drawDiff, drawEvents } from './code.js'
 import { $, useLabels } from './dom.js'
 import { upcoming } from './guide.js'
+import { drawServerInspector } from './inspector.js'
 import { drawLanes } from './lanes.js'
 import { answerLogs, openLogs } from './logs.js'
 import { drawClusterMoves } from './moves.js'
@@ -150,6 +151,7 @@ function draw() {
   drawServers(next.command)
   drawClusterMoves(next.command)
   drawNetwork()
+  drawServerInspector()
   drawStory(next)
   drawControls()
   awaitClient()
@@ -166,7 +168,9 @@ function draw() {
 function restoreFocus({ dataset }) {
   const buttons = [...document.querySelectorAll('button, [role=button]')]
   const withSame = (key) => dataset[key] && buttons.find((b) => b.dataset[key] === dataset[key] && !b.disabled && b.checkVisibility())
-  const inspector = document.querySelector('#inspector button:enabled')
+  // A server's inspector stays open while the user makes moves, and must not take the focus from them.
+  const prefersInspector = inspectsMessage() || 'inspect' in dataset
+  const inspector = prefersInspector ? document.querySelector('#inspector button:enabled') : null
   const button = inspector ?? withSame('cmd') ?? withSame('of') ?? $(play.mode === 'manual' ? 'on' : 'toggle')
   button.focus({ preventScroll: true })
 }
@@ -233,7 +237,7 @@ async function copyLink() {
 
 // pauseFor enqueues an action that needs the servers to stand still.
 function pauseFor(action) {
-  enqueue(() => {
+  return enqueue(() => {
     pause()
     return action()
   })
@@ -245,8 +249,13 @@ function togglePane(id) {
 }
 
 function toggleClock() {
-  play.inspected = null
+  closeMessage()
   play.mode = play.mode !== 'running' && canRun() ? 'running' : 'paused'
+}
+
+// inspect opens a message by its ID, or a server by its name. An empty argument closes the inspector.
+function inspect(id) {
+  play.inspected = Number(id) || id || null
 }
 
 function showScript() {
@@ -277,7 +286,7 @@ const actions = {
   play: () => enqueue(() => begin($('text').value, { puzzle: play.puzzle, isOwn: play.isOwn, mode: play.mode })),
   script: () => pauseFor(showScript),
   copy: () => pauseFor(copyLink),
-  inspect: (id) => pauseFor(() => { play.inspected = Number(id) || null }),
+  inspect: (id) => pauseFor(() => inspect(id)).then(() => $('state').scrollIntoView({ block: 'nearest' })),
   logs: (text) => enqueue(() => replaceLogs(text)),
   hint: () => enqueue(() => { play.showsHint = true }),
   moves: () => enqueue(() => { play.wantsMoves = !play.wantsMoves }).then(() => $('common').scrollIntoView({ block: 'nearest' })),
@@ -325,7 +334,7 @@ addEventListener('keydown', (event) => {
   const { key, target } = event
   const isSpaceOnControl = key === ' ' && target.matches('button, summary, a')
   if (target.matches('[role=button]') && (key === 'Enter' || key === ' ')) {
-    // The links and messages in the picture act as buttons, but they are SVG elements, so the browser
+    // The links, messages and servers in the picture act as buttons, but they are SVG elements, so the browser
     // does not activate them on Enter or Space.
     event.preventDefault()
     dispatch(target)

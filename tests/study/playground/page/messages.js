@@ -1,12 +1,12 @@
-// This file draws the messages in the picture, and the inspector that shows the fields of one message.
+// This file draws the messages in the picture.
 import { el, termColor } from './dom.js'
 import { angleOf, between, distance, serverRadius } from './geometry.js'
-import { isCrowded, isRecording, isShown, isUp, isViolated, play } from './play.js'
+import { isCrowded, isShown, isUp, play } from './play.js'
 import { packetName } from './words.js'
 
 const isHeartbeat = (message) => message.label.startsWith('Heartbeat')
 const sharesLink = (a, b) => a.from === b.from && a.to === b.to
-const nameOf = ({ label, from, to }) => `${label} from n${from} to n${to}`
+export const nameOf = ({ label, from, to }) => `${label} from n${from} to n${to}`
 
 // packet draws a message that has covered a share of its link, as a drop that points at its receiver.
 // Messages keep to the right, so that those in opposite directions do not meet.
@@ -55,15 +55,4 @@ export function drawLosses({ events, servers }, positions) {
   const first = lost.filter((m) => m === lost.find((other) => sharesLink(other, m)))
   const share = (m) => (isUp(servers[m.to - 1]) ? 0.1 : 0.7)
   return first.map((m) => packet(m, isHeartbeat(m) ? '♥ lost' : 'lost', share(m), positions, { class: 'lost' }))
-}
-
-export function inspector(message) {
-  const button = (label, attributes) => el('button', { ...attributes, 'data-of': message.which }, label)
-  const move = (name, label) => button(label, { 'data-cmd': `${name} ${message.which}`, disabled: isViolated() })
-  const row = ({ name, value, meaning }) => el('tr', {}, el('th', {}, name), el('td', {}, value), el('td', {}, meaning))
-  return el('div', { id: 'inspector' },
-    el('p', {}, el('b', {}, nameOf(message)),
-      !isRecording() && [move('deliver', 'deliver'), move('drop', 'drop'), move('repeat', 'deliver a copy')],
-      button('close', { 'data-inspect': '', title: 'close (Escape)' })),
-    el('table', {}, message.fields.map(row)))
 }

@@ -1,5 +1,5 @@
 // This file draws the buttons for moves: those of each server beside its log, and those of the whole
-// cluster below the picture. The moves for a single message are in messages.js.
+// cluster below the picture. The moves for a single message are in inspector.js.
 import { el, fill } from './dom.js'
 import { isRecording, isWatching, play } from './play.js'
 import { inWords } from './words.js'

@@ -25,7 +25,7 @@ export const play = {
   // mode says how time passes. In the mode 'manual' there is no clock, and only commands fire timers and
   // deliver messages. In Play, a clock does that, and the mode is 'running' or 'paused'.
   mode: 'manual',
-  // inspected is the ID of the message whose fields are shown, or null.
+  // inspected is the ID of the message whose fields are shown, or the name of the server whose state is shown, or null.
   inspected: null,
   // showsHint is set once the user has asked for the puzzle's hint.
   showsHint: false,
@@ -119,7 +119,7 @@ export async function begin(script, options) {
 function openFilm(film, { at, source = null, puzzle = null, isOwn = false, mode = 'manual' }) {
   const [start] = film.steps
   if (!start?.servers.length) throw new Error(start?.answer ?? 'a script begins with a command such as cluster 3')
-  Object.assign(play, { film, source, puzzle, isOwn, mode, showsHint: false, abandoned: null, seen: 0 })
+  Object.assign(play, { film, source, puzzle, isOwn, mode, showsHint: false, abandoned: null, inspected: null, seen: 0 })
   goTo(at ?? lastStep())
   if (at === 0) rewind()
 }
@@ -132,8 +132,16 @@ export function goTo(step) {
   play.at = Math.max(0, Math.min(lastStep(), step))
   play.seen = Math.max(play.seen, play.at)
   play.wrongAnswers.clear()
-  play.inspected = null
+  closeMessage()
   play.error = ''
+}
+
+export const inspectsMessage = () => typeof play.inspected === 'number'
+
+// closeMessage ends the inspection of a message, which may arrive in the next step. A server stays open, so that
+// the user can watch its state change.
+export function closeMessage() {
+  if (inspectsMessage()) play.inspected = null
 }
 
 // A quiet step comes from a command that is marked "quietly", because it only sets up later steps.

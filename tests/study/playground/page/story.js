@@ -1,7 +1,7 @@
 // This file draws the narration pane and the header. The pane shows a scenario's text and questions, a
 // puzzle's task, or the reason for a suggested command.
 import { $, el, fill } from './dom.js'
-import { inspector } from './messages.js'
+import { messageInspector } from './inspector.js'
 import { movesSwitch } from './moves.js'
 import { isRecording, isRuleChanged, isShown, isViolated, isWatching, lastStep, narratedStep, play, stepBefore, violatingStep } from './play.js'
 import { decisions, runningNarration } from './running.js'
@@ -99,7 +99,7 @@ function narration({ reason }) {
     isViolated() && !isRecording() && verdict(film.broken),
   ]
   const inspected = film.steps[at].way.find((m) => m.id === play.inspected)
-  if (inspected) return [alerts, inspector(inspected)]
+  if (inspected) return [alerts, messageInspector(inspected)]
   if (play.mode !== 'manual') return [alerts, runningNarration()]
   const isNarrated = isViolated() || step.note || step.question
   return [
