@@ -124,7 +124,7 @@ func takeAllLessons(t *testing.T, windowHeight int) {
 	v.click("[data-pane=why]")
 	lessons := map[string]browser.Place{} // where "Next" is
 	pointer := v.Find("#on")
-	for !strings.HasPrefix(v.Text("#title"), "Puzzle") {
+	for v.sees("#properties[hidden]") {
 		title, next := v.Text("#title"), v.Find("#on")
 		if before, known := lessons[title]; known {
 			require.Equal(t, before, next, "the button has moved")
@@ -143,7 +143,7 @@ func takeAllLessons(t *testing.T, windowHeight int) {
 	}
 	assert.Len(t, lessons, 13)
 
-	v.Click("#home")
+	v.Click("#properties header a")
 	v.Await("document.querySelectorAll('#lessons .good').length === 13")
 }
 
@@ -365,6 +365,7 @@ func TestAccess(t *testing.T) {
 	for name, play := range map[string]string{
 		"first page":   "",
 		"questions":    "#questions",
+		"closing page": "#properties",
 		"question":     "#lessons/04-a-cluster-cut-in-two/8",
 		"end":          "#lessons/08-figure-8/99",
 		"first lesson": "#lessons/00-why-three-servers/99",

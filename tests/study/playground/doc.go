@@ -78,8 +78,10 @@
 //   - page/code.js: the pane that shows events and their Go code.
 //   - page/network.js: the picture. page/geometry.js places its parts.
 //   - page/messages.js and page/clients.js: the picture's messages and clients.
+//   - page/inspector.js: the fields of a message, and the state of a server.
 //   - page/clock.js and page/running.js: the ticks of Play, and its commentary.
 //   - page/start.js: the start page. page/opening.js plays its film, whose script is opening.txt.
+//   - page/properties.js: the closing page of the lessons.
 //   - page/questions.js: the list of questions, changes and scenarios. page/search.js ranks them, with the
 //     words in page/questions.txt.
 //   - page/logs.js: the page "Your own logs", whose answers come from package typedlogs.

@@ -115,7 +115,7 @@ func TestFilmOfFigure7FitsASmallWindow(t *testing.T) {
 
 func TestEachQuestionOpensItsAnswer(t *testing.T) {
 	answers := []string{ // in the order of the list
-		"split votes rare", "later term", "as three do", "forgotten its vote", "safety never depends on timing",
+		"a numbered period", "split votes rare", "later term", "as three do", "forgotten its vote", "safety never depends on timing",
 		"two leaders, in different terms", "stuck", "although it was healthy", "cannot know that n1 is dead",
 		"safety depends on matchIndex", "lowers nextIndex until", "only if one conflicts",
 		"its own term", "voters compare last terms", "share a server", "before any follower learned", "Without the no-op", "although n2 has replaced it",
@@ -170,6 +170,26 @@ func TestSearchFindsWhatAStudentTypes(t *testing.T) {
 	assert.True(t, v.isOnScreen("#change-vote-twice"), "the search must not hide a linked change")
 }
 
+func TestSearchPutsTheDefinitionFirst(t *testing.T) { searchForDefinitions(t, serveHere(t)) }
+
+func searchForDefinitions(t *testing.T, address string) {
+	v := visit(t, address+"#questions")
+	for query, link := range map[string]string{
+		"figure 3":          "#properties",
+		"five properties":   "#properties",
+		"safety properties": "#properties",
+		"MTBF":              "#properties",
+		"broadcast time":    "#properties",
+		"broadcastTime":     "#properties",
+		"what is a term":    "#lessons/01",
+		"joint consensus":   "#lessons/11",
+	} {
+		links := v.search(query)
+		require.NotEmpty(t, links, query)
+		assert.Regexp(t, "^"+link, links[0], query)
+	}
+}
+
 func TestSearchLeadsToTheWholeCommitRuleFirst(t *testing.T) {
 	v := visit(t, serveHere(t)+"#questions")
 
@@ -214,7 +234,7 @@ func TestSearchGivesNothingAway(t *testing.T) {
 }
 
 func TestEveryItemHasSearchWords(t *testing.T) {
-	items := []string{"logs"}
+	items := []string{"logs", "properties"}
 	var described []string
 	for _, c := range allChanges(t) {
 		items = append(items, changePrefix+c.Name)

@@ -37,6 +37,12 @@ func TestSite(t *testing.T) {
 	t.Run("has broken rules", func(t *testing.T) { findABrokenRule(t, site) })
 	t.Run("answers typed logs", func(t *testing.T) { typeLogsAndWatchAFilm(t, site) })
 	t.Run("has films of changed rules", func(t *testing.T) { predictAndWatchAFilm(t, site) })
+	t.Run("finds definitions", func(t *testing.T) { searchForDefinitions(t, site) })
+	t.Run("has the closing page", func(t *testing.T) {
+		v := visit(t, site+"#properties")
+		v.Click("#figure-3 a")
+		v.awaitText("#title", "A server may vote for a second candidate")
+	})
 	t.Run("says why a change has no film", func(t *testing.T) {
 		v := visit(t, site+"#what-if")
 		v.click("[data-predict='unbuildable/unsafe']")

@@ -31,7 +31,7 @@ function nextScenario({ source, scripts, puzzle, puzzles }) {
   if (source) {
     const next = scripts[scripts.indexOf(source) + 1]
     if (next?.chapter === source.chapter) return { link: `#${next.chapter}/${next.name}`, title: `“${next.title}”` }
-    if (source.chapter === 'lessons' && puzzles.length) return { link: '#puzzle/1', title: 'the first puzzle' }
+    if (source.chapter === 'lessons') return { link: '#properties', title: '“What Raft guarantees”' }
   }
   if (puzzle && !puzzle.showsSolution && puzzle.number < puzzles.length) {
     return { link: `#puzzle/${puzzle.number + 1}`, title: 'the next puzzle' }

@@ -10,7 +10,8 @@ import { answerLogs, openLogs } from './logs.js'
 import { drawClusterMoves } from './moves.js'
 import { drawMotion, drawNetwork, listenForCuts } from './network.js'
 import { playOpening } from './opening.js'
-import { address, back, begin, decode, execute, forward, goTo, hiddenDetails, isCrowded, isRecording, isRuleChanged, isViolated, isWatching, lastStep, openAddress, pause, play, request, rewind, scriptFile } from './play.js'
+import { address, back, begin, closeMessage, decode, execute, forward, goTo, hiddenDetails, inspectsMessage, isCrowded, isRecording, isRuleChanged, isViolated, isWatching, lastStep, openAddress, pause, play, request, rewind, scriptFile } from './play.js'
+import { drawProperties } from './properties.js'
 import { drawQuestions, loadQuestions, showChange } from './questions.js'
 import { drawControls, timeOf } from './running.js'
 import { drawServers } from './servers.js'
@@ -72,7 +73,7 @@ async function loadLists() {
   Object.assign(play, { scripts, puzzles })
 }
 
-// openPage opens the start page, typed logs, the list of questions or a play.
+// openPage opens the start page, the closing page, typed logs, the list of questions or a play.
 async function openPage() {
   clearTimeout(addressTimer)
   pause()
@@ -83,6 +84,9 @@ async function openPage() {
   if (kind === '') {
     drawStart(play.scripts, play.puzzles)
     showPage('start')
+  } else if (kind === 'properties') {
+    drawProperties()
+    showPage('properties')
   } else if (kind === 'logs' && !film) {
     showPage('logs')
     await openLogs(text && decode(text))
@@ -103,7 +107,7 @@ async function openPage() {
 const scrolled = {}
 
 function showPage(id) {
-  const pages = ['loading', 'start', 'logs', 'questions', 'stage', 'failure']
+  const pages = ['loading', 'start', 'properties', 'logs', 'questions', 'stage', 'failure']
   scrolled[pages.find((page) => !$(page).hidden)] = scrollY
   for (const page of pages) $(page).hidden = page !== id
   scrollTo(0, id === 'stage' ? 0 : scrolled[id])

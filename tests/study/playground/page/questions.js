@@ -2,6 +2,7 @@
 // questions.txt holds the questions and all search words.
 import { $, el, fill } from './dom.js'
 import { loadChanges, play, request } from './play.js'
+import { closingPage } from './properties.js'
 import { newSearch } from './search.js'
 import { addressOf, checkMark } from './start.js'
 import { changeCard } from './whatif.js'
@@ -50,7 +51,12 @@ export async function loadQuestions() {
     kind: 'tool', weight: 1, topic: 'Elections', href: '#logs', words: words.logs,
     title: 'Given these logs, who can win, and which entries can be lost?',
   }
-  items = [...questions, ownLogs, ...changes.map(ofChange), ...play.scripts.map(ofScript)]
+  // The closing page defines its words, so it comes before an item that only uses them.
+  const closing = {
+    kind: 'lesson', weight: 1.1, topic: 'Lessons', href: closingPage.href, words: words.properties,
+    title: `${closingPage.title}: the five properties of Figure 3`,
+  }
+  items = [...questions, ownLogs, ...changes.map(ofChange), ...play.scripts.map(ofScript), closing]
   search = newSearch(items, synonyms)
 }
 

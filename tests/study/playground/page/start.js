@@ -3,6 +3,7 @@
 import { $, el, fill } from './dom.js'
 import { thumbnail } from './lanes.js'
 import { runScript } from './play.js'
+import { closingPage } from './properties.js'
 import { loadSet, saveSet } from './storage.js'
 import { rich } from './words.js'
 
@@ -27,6 +28,11 @@ function card(script, number, isDone) {
     isDone && el('span', { class: 'good' }, '✓ done'))
 }
 
+function closingCard() {
+  return el('a', { class: 'card', href: closingPage.href },
+    el('div', { class: 'picture words' }, 'Figure 3, and timing'), el('h3', {}, closingPage.title))
+}
+
 export function drawStart(scripts, puzzles) {
   document.title = 'Raft playground'
   const finished = loadSet('finished')
@@ -39,7 +45,7 @@ export function drawStart(scripts, puzzles) {
   $('yours').hidden = !elections.length
   fill('no-pictures')
   fill('elections', elections.map((s) => card(s, null, isDone(s))))
-  fill('lessons', lessons.map((s, k) => card(s, k, isDone(s))))
+  fill('lessons', lessons.map((s, k) => card(s, k, isDone(s))), closingCard())
   fill('puzzles', puzzles.map(({ number, symptom, problem }) => (problem
     ? el('a', { href: `#puzzle/${number}`, title: problem, class: 'unplayable' }, number)
     : link(`#puzzle/${number}`, number, symptom))))

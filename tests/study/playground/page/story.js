@@ -49,13 +49,18 @@ function puzzleTask({ number, symptom, hint }) {
 // violation quotes the name of a property, because a name such as "No stale read" would otherwise read as good news.
 const violation = ({ promise }) => `✕ The property “${promise}” is violated`
 
+// figure3 holds the five safety properties. The closing page lists them too.
+export const figure3 = {
+  'Election Safety': 'At most one leader may be elected in a term',
+  'Leader Append-Only': 'A leader must never overwrite or delete entries in its log',
+  'Log Matching': 'If two logs have an entry with the same index and term, they must be identical up to that entry',
+  'Leader Completeness': 'An entry that is committed in one term must be in the logs of all leaders of later terms',
+  'State Machine Safety': 'No two servers may apply different entries at the same index',
+}
+
 // meanings explain the verdict of a recording, whose narration has already told the details.
 const meanings = {
-  'Election Safety': 'At most one leader may be elected in a term (Figure 3).',
-  'Leader Append-Only': 'A leader must never overwrite or delete entries in its log (Figure 3).',
-  'Log Matching': 'If two logs have an entry with the same index and term, they must be identical up to that entry (Figure 3).',
-  'Leader Completeness': 'An entry that is committed in one term must be in the logs of all leaders of later terms (Figure 3).',
-  'State Machine Safety': 'No two servers may apply different entries at the same index (Figure 3).',
+  ...Object.fromEntries(Object.entries(figure3).map(([name, text]) => [name, `${text} (Figure 3).`])),
   'No stale read': 'A read must reflect every write that was acknowledged before the read began (§8).',
   'A write of a session takes effect once': 'A write that its client repeats must not be executed again (§8).',
 }
@@ -145,6 +150,7 @@ export function drawStory(next) {
   fill('return', answers && el('a', { href: answers }, '← the answers'))
   $('own').hidden = !play.isOwn
   $('promises').textContent = isViolated() ? violation(film.broken) : '✓ safety properties hold'
+  $('promises').title = Object.entries(meanings).map(([name, text]) => `${name}: ${text}`).join('\n')
   $('promises').classList.toggle('bad', isViolated())
   $('promises').hidden = isRecording() || (source && !isViolated())
   document.title = `${$('title').textContent} – Raft playground`
