@@ -22,15 +22,15 @@
 //   - persistent.go, save.go: what is saved, and which state is durable (thesis §10.2.1).
 //   - snapshot.go, snapshot_leader.go, snapshot_follower.go: log compaction (§7).
 //   - read.go: linearizable reads (§8, thesis §6.4).
-//   - membership.go, learner.go, removal.go, removed.go: membership changes (thesis chapter 4).
+//   - membership.go, learner.go, removal_leader.go, removal_notice.go: membership changes (thesis chapter 4).
 //   - prevote.go, checkquorum.go, stall.go: when a leader stays or steps down (thesis §9.6, §6.2).
 //   - slowelection.go: elections that outlast the election timeout.
 //   - leaderdown.go: an early election when the leader's process has ended.
-//   - patience.go: a late election when the leader may only be paused.
+//   - leaderpaused.go: a late election when the leader may only be paused.
 //   - transfer.go: leadership transfer (thesis §3.10).
 //   - lostentries.go: detecting a start from an old copy of the data.
 //   - version.go, compat.go: rolling upgrades, and released names.
-//   - config.go, errors.go, ticks.go, encoding.go: settings, errors, timers and the format of entries.
+//   - settings.go, errors.go, ticks.go, encoding.go: settings, errors, timers and the format of entries.
 //   - validate.go, invariants.go: checks of messages, and of the server's own state.
 //   - status.go, trace.go, explore.go: what operators, transcripts and the model checker see.
 //

@@ -41,7 +41,7 @@ func (r *Raft) tickLeader() {
 }
 
 func (r *Raft) tickNonLeader() {
-	isPatient := r.isPatient() // By default, no server is: see patience.go.
+	isPatient := r.isPatient() // By default, no server is: see leaderpaused.go.
 	r.ticksSinceLeader = addTick(r.ticksSinceLeader)
 	// The only voter of a cluster needs no other vote, so it has no reason to wait.
 	winsAlone := r.state == Follower && r.Configuration().isOnlyVoter(r.cfg.ID)

@@ -75,7 +75,7 @@ func TestProjectsTypeCheck(t *testing.T) {
 		begun string // matches the file once a student has begun the project, with or without our edits
 	}{
 		{[]string{"incr", "incr-finish"}, "kvstore/command.go", `\bIncr\b|"incr"`},
-		{[]string{"election-timeout"}, "raft/config.go", `ElectionTicks, 15\b`},
+		{[]string{"election-timeout"}, "raft/settings.go", `ElectionTicks, 15\b`},
 		{[]string{"lease-reads"}, "raft/read.go", `(?m)^[^/\n]*(\blease|Lease)`},
 	} {
 		t.Run(p.steps[0], func(t *testing.T) {

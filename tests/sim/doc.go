@@ -63,7 +63,7 @@
 //
 //	commands.go          encoding writes, and counting their commits
 //	sessions.go          client sessions
-//	accepting.go         writes that a node retries for its client
+//	noderetries.go       writes that a node retries for its client
 //	idempotency.go       writes with an idempotency key
 //	expiry.go            keys with a TTL
 //
@@ -94,6 +94,6 @@
 //	stageevents.go       events and transcripts
 //	stagestate.go        the servers' state, for the playground
 //	stageclients.go      the clients' state, for the playground
-//	stageharm.go         the clients' wrong results, for the playground
+//	stagewrongresults.go the clients' wrong results, for the playground
 //	stagefields.go       the fields of messages, for the playground
 package sim

@@ -95,7 +95,7 @@ func (c *clients) retryKeyed(op *operation, attemptsLeft int) {
 	}
 }
 
-// sendKeyed sends one attempt, either straight to a server or as an accepted write (accepting.go).
+// sendKeyed sends one attempt, either straight to a server or as an accepted write (noderetries.go).
 func (c *clients) sendKeyed(op operation, then func()) {
 	w := c.w
 	if w.faultFree {

@@ -108,7 +108,7 @@ type profile struct {
 	expiring               int   // share of operations on keys with a TTL
 	repeats                int   // limit on the retries of a write whose outcome is unknown
 	repeatDelay            int64 // mean delay before such a retry
-	accepted               int   // share of writes that a node retries itself (see accepting.go)
+	accepted               int   // share of writes that a node retries itself (see noderetries.go)
 	newSessions            int   // share of writes that open a session instead, or 0 for no sessions
 	keyed                  int   // share of writes with an idempotency key
 	window                 int   // number of keyed writes whose results the store remembers

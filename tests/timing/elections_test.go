@@ -30,7 +30,7 @@ func TestElectionTimeoutIsTheDocumentedOne(t *testing.T) {
 	shortest := electionTimeout().Milliseconds()
 	row := fmt.Sprintf("| Election timeout | %d to %d ms", shortest, 2*shortest)
 	if !strings.Contains(string(design), row) {
-		t.Errorf("To match ElectionTicks in raft/config.go, DESIGN.md's table of timeouts must say %q. Update its other multiples of E too.", row)
+		t.Errorf("To match ElectionTicks in raft/settings.go, DESIGN.md's table of timeouts must say %q. Update its other multiples of E too.", row)
 	}
 }
 

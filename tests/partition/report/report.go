@@ -76,7 +76,7 @@ func electionHint(kind verdict.Kind, ticks int) string {
 	if !dependsOnTime || ticks == assumedElectionTicks {
 		return ""
 	}
-	return fmt.Sprintf("ElectionTicks in raft/config.go is %d, but the suite's time limits assume %d.\n", ticks, assumedElectionTicks)
+	return fmt.Sprintf("ElectionTicks in raft/settings.go is %d, but the suite's time limits assume %d.\n", ticks, assumedElectionTicks)
 }
 
 // CoreEvidence returns "" unless the gravest finding is the core's. Among equally grave findings, the core's comes

@@ -27,7 +27,7 @@ var sizeEdits = []edit{
 	{"kvstore/changes.go", "maxBufferedCommands = ", "usualBufferedCommands = "},
 	{"kvstore/expiry.go", "maxInheritedPerTick = ", "usualInheritedPerTick = "},
 	{"raft/raft.go", "maxApplyBytes = ", "usualApplyBytes = "},
-	{"raft/config.go", "cmp.Or(c.MaxBatchBytes, ", "cmp.Or(c.MaxBatchBytes, smallBatchLimit, "},
+	{"raft/settings.go", "cmp.Or(c.MaxBatchBytes, ", "cmp.Or(c.MaxBatchBytes, smallBatchLimit, "},
 	{"raft/wal/snapshots.go", "raft.MaxChunkBytes, ", "chunkBytes, "},
 	{"raft/wal/snapshotfile.go", "snapshotSyncBytes = ", "usualSnapshotSyncBytes = "},
 	{"raft/wal/snapshotfile.go", "blockHeaderBytes+maxBlockBytes", "blockHeaderBytes+blockBytes"},

@@ -24,7 +24,7 @@ type Config struct {
 	// [ElectionTicks, 2*ElectionTicks), and grow after failed elections and with a slow disk. Default 20.
 	ElectionTicks int
 	// PatienceTicks is how much longer a follower waits for a leader that it knows, and a leader for a
-	// quorum. It changes no other timeout (patience.go). Default 0.
+	// quorum. It changes no other timeout (leaderpaused.go). Default 0.
 	PatienceTicks int
 	// HeartbeatTicks is the time between two heartbeats. Default 5.
 	HeartbeatTicks int

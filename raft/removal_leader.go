@@ -1,6 +1,6 @@
 package raft
 
-// This file is the leader's side of removing a server (thesis §4.1, §4.2.2), and removed.go is the
+// This file is the leader's side of removing a server (thesis §4.1, §4.2.2), and removal_notice.go is the
 // removed server's side.
 //
 // The leader appends a configuration without the server. Until that entry is committed, the leader

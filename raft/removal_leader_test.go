@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// These tests cover the leader's side of removing a server (thesis §4.2.2). removed_test.go covers the removed server's
+// These tests cover the leader's side of removing a server (thesis §4.2.2). removal_notice_test.go covers the removed server's
 // side. leaderWithVoters(t, n) returns n1 as the leader of n voters in term 2, with its log committed up to leaderNoopIndex.
 
 func TestLastVoterCannotBeRemoved(t *testing.T) {
