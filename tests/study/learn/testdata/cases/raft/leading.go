@@ -226,7 +226,7 @@ func labTryStartLeading(t *lab.Trial, r *Raft) {
 	labSee(t, r, labReasons{
 		"election timer": labIgnore, // It does not run on a leader.
 		"commitIndex": "Winning an election commits nothing. " +
-			"The leader's last entries may be on no other server, and a later leader may overwrite them.",
+			"The leader commits only after it has counted the stored copies of an entry of its own term (Leaders 4).",
 	})
 }
 

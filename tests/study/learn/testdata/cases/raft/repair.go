@@ -170,7 +170,8 @@ func labProgressOf(c *lab.Cases) {
 	})
 
 	const stale = "The request is of an earlier term. " +
-		"Other leaders may have overwritten those entries since, so the reply says nothing about the present log."
+		"If another server has led in between, it may have overwritten those entries. " +
+		"So only the replies of the present term count."
 	try(labReply{from: "n2", called: 2, note: "It also led term 2.", because: stale})
 	try(labReply{from: "n2", called: 3, note: "It also led term 3.", because: stale})
 

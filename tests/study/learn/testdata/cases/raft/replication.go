@@ -317,6 +317,7 @@ func (s labCopies) varyMatches(f func(labCopies)) {
 func labLeaders(f func(labCopies)) {
 	log := []Term{1, 2}
 	for _, s := range []labSetup{
+		{log: log, term: 3}, // As in Figure 8, the leader of term 3 may have an entry that can replace 2@2.
 		{log: []Term{1}},
 		{log: log},
 		{log: log, commit: 1},
@@ -381,8 +382,9 @@ func labCommitReason(r *Raft) string {
 	case r.log.term(n) != r.currentTerm:
 		return fmt.Sprintf(
 			"A majority has index %d, but that entry is of an earlier term. "+
-				"A server with a later last term could still win and overwrite it (Figure 8). "+
-				"Only an entry of currentTerm is committed by counting.",
+				"Leaders 4 commits only an entry of currentTerm by counting, even where no rival exists. "+
+				"The rule is for logs like those of Figure 8, where a server whose last term lies between "+
+				"the entry's and currentTerm can still win, and overwrite the entry.",
 			n)
 	}
 	return "Leaders 4: commit the highest index that a majority has, if that entry is of currentTerm. " +
