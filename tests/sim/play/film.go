@@ -59,6 +59,7 @@ type Event struct {
 	Source string `json:"src,omitempty"`
 
 	Response *sim.Response `json:"response,omitempty"`
+	Account  string        `json:"account,omitempty"` // what the server did and why, if it made a decision (see witness.go)
 }
 
 // Message is a message in flight.
@@ -87,11 +88,12 @@ type Camera struct {
 	judgesClients bool // whether the steps mark the clients that got a wrong result
 	uncheckedFrom int  // the index of the first step that runs without checks, or 0 if all steps are checked
 
-	player Player
-	steps  []Step   // the steps that the player has executed, without their narration
-	events []Event  // the events of the command that is running
-	why    []string // the explanations for the command that is running
-	writes []string // the distinct writes in this cluster, such as x=1
+	player  Player
+	witness witness
+	steps   []Step   // the steps that the player has executed, without their narration
+	events  []Event  // the events of the command that is running
+	why     []string // the explanations for the command that is running
+	writes  []string // the distinct writes in this cluster, such as x=1
 }
 
 // Film runs a script until it ends or a check fails. The text may be a file of tests/scripts, or just
@@ -241,7 +243,7 @@ func (c *Camera) play(command string, ticksDone int) Step {
 		if c.judgesClients {
 			step.Clients = c.player.Stage.JudgedClients()
 		}
-		c.why = append(c.why, whyWaiting(step.Servers, c.events)...)
+		c.why = append(c.why, c.witness.whyWaiting(step.Servers, c.events)...)
 	}
 	step.Why = c.why
 	if !c.isOver() {
@@ -309,11 +311,11 @@ func (step *Step) describe(s *sim.Stage) {
 // watch records an event. It explains a rejection at once, because the server's state may change
 // again before the command ends.
 func (c *Camera) watch(e sim.StageEvent) {
-	c.events = append(c.events, eventOf(e))
+	c.events = append(c.events, c.witness.see(c.player.Stage, e))
 	if !slices.Contains(rejections, e.Event.Rule) {
 		return
 	}
-	why := whyRejected(e.Event, c.player.Stage.State(e.At.Number))
+	why := c.witness.whyRejected(e.Event, c.player.Stage.State(e.At.Number))
 	if why != "" && !slices.Contains(c.why, why) {
 		c.why = append(c.why, why)
 	}

@@ -173,7 +173,7 @@ func TestEachMoveCanBeMade(t *testing.T) {
 // Learners ask "why not?" more often than "why?".
 func TestFilmSaysWhyNot(t *testing.T) {
 	for script, why := range map[string]string{
-		"cluster 3; timeout n1":                                              "n1 has received 1 of the 2 votes that it needs",
+		"cluster 3; timeout n1":                                              "n1 has counted 1 of the 2 votes that it needs",
 		"cluster 3; slow n1; timeout n1":                                     "n1 requests votes once its own vote is durable",
 		"cluster 3; timeout n1 n2; deliver RequestVote n1->n2":               "n2 does not vote for n1: it has voted for n2 in term 2",
 		"cluster 2 term=3 n1=(1,2,2) n2=(1,3); timeout n1; settle":           "n2 does not vote for n1: its own last entry is of term 3, but n1's is of term 2",

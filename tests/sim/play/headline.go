@@ -75,6 +75,9 @@ func (c cluster) standstill(member sim.ServerState) string {
 
 // rivalry describes two servers that both act as the leader.
 func (c cluster) rivalry(current, stale sim.ServerState) string {
+	if current.Term == stale.Term {
+		return fmt.Sprintf("%s and %s both lead term %d, although a term may have only one leader.", current.Name, stale.Name, current.Term)
+	}
 	if len(c.deposers(stale)) > 0 {
 		return fmt.Sprintf("Two leaders, but not for long: %s steps down as soon as it hears of term %d, which %s leads.",
 			stale.Name, current.Term, current.Name)

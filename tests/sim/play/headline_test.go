@@ -49,6 +49,13 @@ func TestHeadlineNamesTheReason(t *testing.T) {
 	assert.Len(t, lastStep("cluster 3 random-timeouts; timeout n1").Headline, 1, "a first election has the usual timeout")
 }
 
+// Only a wrong core can elect two leaders in a term, so this test makes up the state.
+func TestHeadlineDoesNotCallTwoLeadersOfOneTermSafe(t *testing.T) {
+	servers := lastStep("cluster 3; timeout n1; settle").Servers
+	servers[1].Role = "leader"
+	assert.Equal(t, []string{"n1 and n2 both lead term 2, although a term may have only one leader."}, headline(servers, nil))
+}
+
 func TestAClientKnowsOnlyWhatItsServerSays(t *testing.T) {
 	const led = "cluster 3; timeout n1; settle; "
 	for commands, want := range map[string]sim.ClientState{

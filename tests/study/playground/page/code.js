@@ -26,6 +26,9 @@ function reveal(box, child) {
   box.scrollTop += inner.top - outer.top - (outer.height - inner.height) / 2
 }
 
+// textOf prefers the account of an event that breaks its rule, because the event's own text assumes the rule.
+const textOf = (event) => (event.account?.includes('although') ? event.account : event.text)
+
 // drawEvents lists the events of the narrated step (see narratedStep in play.js), and returns the event
 // whose code should be shown. The argument chosen is the index of the event that the user clicked, if
 // any. Without a click, drawEvents selects the event that the script highlights with a "!" comment, or
@@ -41,7 +44,7 @@ export function drawEvents(chosen) {
   const event = events[chosen] ?? events.find(isHighlighted) ?? mostImportant
   fill('events', events.map((e, k) => el('li', {},
     el('button', { 'data-event': k, 'aria-current': e === event && 'true', disabled: !e.src },
-      el('b', {}, e.who), ' ', rich(e.text)))))
+      el('b', {}, e.who), ' ', rich(textOf(e))))))
   reveal($('events'), $('events').querySelector('[aria-current]'))
   return event?.src ? event : mostImportant
 }

@@ -82,9 +82,9 @@ function suggestDelivery({ messages }) {
     PreVote: 'In a pre-vote, a server checks whether it could win an election. Deliver its requests.',
     PreVoteReply: 'If a quorum would vote for it, it starts the election.',
     RequestVote: 'A candidate needs votes from a quorum: a majority of the servers. Deliver its requests.',
-    RequestVoteReply: 'The votes are in flight. With a quorum, the candidate becomes the leader.',
+    RequestVoteReply: 'The replies are in flight. With the votes of a quorum, the candidate may lead.',
     AppendEntries: 'The leader replicates its log with AppendEntries. Deliver the requests.',
-    AppendEntriesReply: 'Followers acknowledge an entry once it is on disk. The leader commits an entry of its own term when a quorum has it.',
+    AppendEntriesReply: 'A follower may acknowledge an entry once it is on disk. The leader may commit an entry of its own term when a quorum has it.',
   }
   const label = Object.keys(reasons).find((key) => messages.some((m) => m.label === key))
   return label && { command: `deliver ${label}`, reason: reasons[label] }
@@ -112,6 +112,6 @@ function suggestWrite({ messages, leader, reachable, hasWrite }) {
   const isAnnounced = messages.some((m) => m.label === 'Heartbeat' && m.text.endsWith(`commit ${leader.commit}`))
   return {
     command: isAnnounced ? 'deliver Heartbeat' : `heartbeat ${leader.name}`,
-    reason: 'The leader has committed the entry. Heartbeats carry the new commit index to the followers.',
+    reason: `The leader has committed up to entry ${leader.commit}. Heartbeats carry its commit index to the followers.`,
   }
 }

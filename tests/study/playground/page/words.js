@@ -131,13 +131,13 @@ function subject({ k, names }) {
   return names.length > 1 ? `each of ${listed(names)}` : names[0]
 }
 
-// mergedEvents returns the events of a step that are worth listing. Events with the same kind and text
-// are merged into one event, whose field "who" is the subject of its text, such as "each of n2 and n3".
+// mergedEvents returns the events of a step that are worth listing. Events with the same kind, text and
+// account are merged into one event, whose field "who" is the subject of its text, such as "each of n2 and n3".
 export function mergedEvents(step) {
   const all = []
   for (const event of step.events) {
     if (!['rule', 'crashed', 'started', 'noted'].includes(event.k)) continue
-    const same = all.find((e) => e.text === event.text && e.k === event.k)
+    const same = all.find((e) => e.text === event.text && e.account === event.account && e.k === event.k)
     const name = event.at ? `n${event.at}` : ''
     if (!same) all.push({ ...event, names: [name] })
     else if (!same.names.includes(name)) same.names.push(name)
