@@ -1,0 +1,387 @@
+package main
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"dbdb/raft"
+	"dbdb/tests/sim"
+	"dbdb/tests/sim/play"
+)
+
+// This file is the oracle for the narration. It shares no code with tests/sim/play/witness.go, and reads no account.
+// The witness inspects the servers while they run. The oracle instead reconstructs each moment from the film: from the
+// state before a step, and the texts of the messages and rules in it.
+
+// moment holds the facts at one event of a server.
+type moment struct {
+	play.Event
+	name          string
+	request       play.Event // the message that the server received last
+	previousRule  string
+	isLeader      bool                // whether the server was the leader just before
+	log           []int               // the terms of its log when the request arrived; see unknown
+	before, after sim.ServerState     // its states around the step
+	cluster       [][]sim.ServerState // the states of all servers before and after the step
+	ballots       []ballot            // all earlier votes in the cluster
+	sentTerms     []int               // the terms of the entries that the request's sender has sent in its term; see unknown
+}
+
+// unknown is the term of an entry that the film's events do not name.
+const unknown = -1
+
+type ballot struct {
+	voter, candidate string
+	term, request    int
+	isSent           bool
+}
+
+// claim is a phrase of the narration about an event of a rule, and the condition under which the phrase is true.
+// The condition gets the numbers in the phrase's groups.
+type claim struct {
+	rule   raft.Rule
+	phrase string
+	holds  func(m moment, n []int) bool
+}
+
+var claims = []claim{
+	{raft.RuleHigherTerm, `learns of term (\d+), and steps down`, func(m moment, n []int) bool {
+		return m.isLeader && m.State != "leader" && m.request.Term == n[0]
+	}},
+	{raft.RuleHigherTerm, `goes on leading`, func(m moment, _ []int) bool { return m.State == "leader" }},
+
+	{raft.RuleCampaign, `times out`, func(m moment, _ []int) bool {
+		return m.previousRule == string(raft.RuleTimeout) || m.previousRule == string(raft.RuleElectionFailed)
+	}},
+	{raft.RuleCampaign, `votes for itself in term (\d+)`, func(m moment, n []int) bool { return m.Term == n[0] && m.mayHaveOwnVote() }},
+	{raft.RuleCampaign, `has not voted for itself`, func(m moment, _ []int) bool {
+		return m.after.Term != raft.Term(m.Term) || string(m.after.Vote) != m.name
+	}},
+
+	{raft.RuleVoteGranted, `votes for n(\d+)`, func(m moment, n []int) bool { return m.request.Peer == n[0] }},
+	{raft.RuleVoteGranted, `whose log is not behind`, func(m moment, _ []int) bool { return !m.isCandidateBehind() }},
+	{raft.RuleVoteGranted, `’s log is behind`, func(m moment, _ []int) bool { return m.isCandidateBehind() }},
+	{raft.RuleVoteGranted, `no other server.* in this term`, func(m moment, _ []int) bool {
+		return !slices.ContainsFunc(m.ballots, func(b ballot) bool {
+			return b.isSent && b.voter == m.name && b.term == m.request.Term && b.candidate != nameOf(m.request.Peer)
+		})
+	}},
+	{raft.RuleVoteGranted, `votes for .* already voted for n(\d+) in term (\d+)`, func(m moment, n []int) bool {
+		return n[0] != m.request.Peer && n[1] == m.request.Term && m.hasVoted(m.name, nameOf(n[0]), n[1])
+	}},
+	{raft.RuleVoteGranted, `votes for .* request is of term (\d+)`, func(m moment, n []int) bool { return m.request.Term == n[0] && n[0] < m.Term }},
+
+	{raft.RuleVoteRefused, `does not vote for .*: it has voted for n(\d+) in term (\d+)`, func(m moment, n []int) bool {
+		return m.hasVoted(m.name, nameOf(n[0]), n[1])
+	}},
+	{raft.RuleVoteRefused, `votedFor is still n(\d+), .* in term (\d+)`, func(m moment, n []int) bool {
+		return m.Term == n[1] && !slices.ContainsFunc(m.ballots, func(b ballot) bool {
+			return b.request != 0 && b.voter == m.name && b.candidate == nameOf(n[0]) && b.term == n[1]
+		})
+	}},
+	{raft.RuleVoteRefused, `'s log is not behind`, func(m moment, _ []int) bool { return !m.isCandidateBehind() }},
+
+	{raft.RuleWonElection, `(?i)wins term (\d+): a majority, at least (\d+) of (\d+)`, func(m moment, n []int) bool {
+		return m.Term == n[0] && 2*n[1] > n[2] && m.votesWon() >= n[1]
+	}},
+	{raft.RuleWonElection, `only (\d+) of (\d+) voters voted`, func(m moment, n []int) bool { return m.votesWon() == n[0] && 2*n[0] <= n[1] }},
+
+	{raft.RuleAppendMismatch, `has no entry (\d+)@(\d+)`, func(m moment, n []int) bool { return n[0] > 0 && termIn(m.log, n[0]) != n[1] }},
+	{raft.RuleAppendMismatch, `has the preceding entry (\d+)@(\d+)`, func(m moment, n []int) bool {
+		return termIn(m.log, n[0]) == n[1] || termIn(m.log, n[0]) == unknown
+	}},
+
+	{raft.RuleTruncate, `deletes its entries from index (\d+) on`, func(m moment, n []int) bool { return m.Index == n[0] }},
+	{raft.RuleTruncate, `the leader’s log differs there`, func(m moment, _ []int) bool {
+		sent := termIn(m.sentTerms, m.Index)
+		return sent != 0 && sent != entryIn(m.Text)[1]
+	}},
+	{raft.RuleTruncate, `the leader’s log has the same entry`, func(m moment, _ []int) bool {
+		sent := termIn(m.sentTerms, m.Index)
+		return sent == entryIn(m.Text)[1] || sent == unknown
+	}},
+	{raft.RuleTruncate, `has sent no entry that conflicts`, func(m moment, _ []int) bool { return len(m.sentTerms) < m.Index }},
+
+	{raft.RuleCommit, `(?i)commits up to (\d+)@`, func(m moment, n []int) bool { return m.Index == n[0] }},
+	{raft.RuleCommit, `it is of the leader’s own term`, func(m moment, _ []int) bool { return entryIn(m.Text)[1] == m.Term }},
+	{raft.RuleCommit, `of term (\d+), not of the leader’s own term (\d+)`, func(m moment, n []int) bool {
+		return n[0] != n[1] && entryIn(m.Text)[1] == n[0] && m.Term == n[1]
+	}},
+	{raft.RuleCommit, `a majority has (?:stored )?it`, func(m moment, _ []int) bool {
+		isMajority := func(n sim.ServerState) bool { return 2*m.mostCopies(n.Voters) > len(n.Voters) }
+		return isMajority(m.before) || isMajority(m.after)
+	}},
+	{raft.RuleCommit, `on the disks of only (\d+) of (\d+)`, func(m moment, n []int) bool {
+		return 2*n[0] <= n[1] && n[0] <= m.mostCopies(m.after.Voters)
+	}},
+}
+
+// phrases holds the compiled phrase of each claim.
+var phrases = func() (all []*regexp.Regexp) {
+	for _, c := range claims {
+		all = append(all, regexp.MustCompile(c.phrase))
+	}
+	return all
+}()
+
+func nameOf(number int) string { return fmt.Sprint("n", number) }
+
+func numbers(words []string) (all []int) {
+	for _, word := range words {
+		n, _ := strconv.Atoi(word) // The patterns match only digits.
+		all = append(all, n)
+	}
+	return all
+}
+
+// entryPattern matches 3@2, and the range 3..5@2.
+var entryPattern = regexp.MustCompile(`(?:(\d+)\.\.)?(\d+)@(\d+)`)
+
+// entryIn returns the index and the term of the first entry that a text names.
+func entryIn(text string) []int { return numbers(entryPattern.FindStringSubmatch(text)[2:]) }
+
+func termIn(log []int, index int) int {
+	if index < 1 || index > len(log) {
+		return 0
+	}
+	return log[index-1]
+}
+
+// withEntry returns a copy of the log that has a term at an index.
+func withEntry(log []int, index, term int) []int {
+	log = slices.Clone(log)
+	for len(log) < index {
+		log = append(log, unknown)
+	}
+	if index > 0 {
+		log[index-1] = term
+	}
+	return log
+}
+
+func (m moment) isCandidateBehind() bool {
+	own := []int{termIn(m.log, len(m.log)), len(m.log)}
+	named := entryIn(m.request.Text)
+	return slices.Compare([]int{named[1], named[0]}, own) < 0
+}
+
+// mayHaveOwnVote is true unless the end of the step shows another vote in the same term.
+func (m moment) mayHaveOwnVote() bool {
+	isKnown := m.after.Term == raft.Term(m.Term) && m.after.Role != "down"
+	return !isKnown || string(m.after.Vote) == m.name
+}
+
+func (m moment) hasVoted(voter, candidate string, term int) bool {
+	return slices.ContainsFunc(m.ballots, func(b ballot) bool { return b.voter == voter && b.candidate == candidate && b.term == term })
+}
+
+func (m moment) votesWon() (count int) {
+	for _, voter := range m.after.Voters {
+		if m.hasVoted(string(voter), m.name, m.Term) {
+			count++
+		}
+	}
+	return count
+}
+
+// mostCopies counts the voters whose disk has the event's entry before or after the step.
+func (m moment) mostCopies(voters []raft.NodeID) int {
+	term := raft.Term(entryIn(m.Text)[1])
+	holders := map[string]bool{}
+	for _, n := range slices.Concat(m.cluster...) {
+		hasEntry := len(n.Disk.Log) >= m.Index && n.Disk.Log[m.Index-1] == term
+		if hasEntry && slices.Contains(voters, raft.NodeID(n.Name)) {
+			holders[n.Name] = true
+		}
+	}
+	return len(holders)
+}
+
+// history is what the oracle remembers from one step to the next.
+type history struct {
+	ballots   []ballot
+	requests  map[int]play.Event // the last message that each server has received
+	sentTerms map[[2]int][]int   // by the sender's number and its term
+}
+
+// moments replays a step's events, and returns the facts at each rule.
+func (h *history) moments(before, step play.Step) (all []moment) {
+	servers := map[int]*moment{}
+	logs := map[int][]int{}
+	for k, after := range step.Servers {
+		m := &moment{name: after.Name, after: after, cluster: [][]sim.ServerState{before.Servers, step.Servers}}
+		if k < len(before.Servers) {
+			m.before = before.Servers[k]
+		}
+		m.request = h.requests[k+1]
+		m.isLeader = m.before.Role == "leader"
+		for _, entry := range m.before.Log {
+			logs[k+1] = append(logs[k+1], int(entry.Term))
+		}
+		servers[k+1] = m
+	}
+	for _, e := range step.Events {
+		m := servers[e.At]
+		switch sim.StageEventKind(e.Kind) {
+		case sim.Sent, sim.Lost:
+			h.noteMessage(e)
+		case sim.Received:
+			h.requests[e.At] = e
+			m.request = e
+			m.log = logs[e.At]
+		case sim.Transition:
+			m.Event = e
+			m.ballots = slices.Clone(h.ballots)
+			m.sentTerms = h.sentTerms[[2]int{m.request.Peer, m.request.Term}]
+			all = append(all, *m)
+			h.noteVote(*m)
+			logs[e.At] = logAfter(e, logs[e.At])
+			m.previousRule = e.Rule
+			m.isLeader = e.State == "leader" && !strings.Contains(e.Text, "steps down")
+		}
+	}
+	return all
+}
+
+func (h *history) noteMessage(e play.Event) {
+	for k, b := range h.ballots {
+		isReply := e.Label == "RequestVoteReply" && e.About == b.request
+		isOwnRequest := e.Label == "RequestVote" && b.request == 0 && b.voter == nameOf(e.At) && b.term == e.Term
+		h.ballots[k].isSent = b.isSent || isReply || isOwnRequest
+	}
+	if e.Label != "AppendEntries" {
+		return
+	}
+	sender := [2]int{e.At, e.Term}
+	for _, match := range entryPattern.FindAllStringSubmatch(e.Text, -1) {
+		n := numbers(match[1:])
+		first, last, term := n[0], n[1], n[2]
+		if first == 0 {
+			first = last
+		}
+		for index := first; index <= last; index++ {
+			h.sentTerms[sender] = withEntry(h.sentTerms[sender], index, term)
+		}
+	}
+}
+
+func (h *history) noteVote(m moment) {
+	switch {
+	case m.Rule == string(raft.RuleCampaign) && m.mayHaveOwnVote():
+		h.ballots = append(h.ballots, ballot{voter: m.name, candidate: m.name, term: m.Term})
+	case m.Rule == string(raft.RuleVoteGranted):
+		h.ballots = append(h.ballots, ballot{voter: m.name, candidate: nameOf(m.request.Peer), term: m.request.Term, request: m.request.ID})
+	}
+}
+
+// logAfter returns the terms of a server's log after one of its rules.
+func logAfter(e play.Event, log []int) []int {
+	switch raft.Rule(e.Rule) {
+	case raft.RuleTruncate:
+		return log[:min(len(log), e.Index-1)]
+	case raft.RuleAppend, raft.RuleNoop, raft.RulePropose:
+		return withEntry(log, e.Index, entryIn(e.Text)[1])[:e.Index]
+	case raft.RuleSnapshotInstalled:
+		if term := entryIn(e.Text)[1]; termIn(log, e.Index) != term {
+			return withEntry(nil, e.Index, term)
+		}
+	}
+	return log
+}
+
+var (
+	subjectPattern = regexp.MustCompile(`^(?:each of )?n\d+(?:(?:,| and) n\d+)*`)
+	namePattern    = regexp.MustCompile(`n\d+`)
+)
+
+// judgeSentence reports whether a sentence makes claims about a moment's rule and server, and whether they all hold.
+func judgeSentence(sentence string, m moment) (isAbout, isTrue bool) {
+	subjects := namePattern.FindAllString(subjectPattern.FindString(sentence), -1)
+	if !slices.Contains(subjects, m.name) {
+		return false, false
+	}
+	isTrue = true
+	for k, c := range claims {
+		if string(c.rule) != m.Rule {
+			continue
+		}
+		if match := phrases[k].FindStringSubmatch(sentence); match != nil {
+			isAbout = true
+			isTrue = isTrue && c.holds(m, numbers(match[1:]))
+		}
+	}
+	return isAbout, isAbout && isTrue
+}
+
+// alwaysTold are the rules for which each event needs a true sentence.
+var alwaysTold = []raft.Rule{raft.RuleVoteGranted, raft.RuleWonElection, raft.RuleTruncate, raft.RuleCommit}
+
+// falsehoods returns the sentences that no event of their step bears out, and the decisions that no true sentence tells.
+func falsehoods(film play.Film, sentences [][]string) (problems []string) {
+	var h history
+	for k, step := range film.Steps {
+		if strings.HasPrefix(step.Command, "cluster") {
+			h = history{requests: map[int]play.Event{}, sentTerms: map[[2]int][]int{}}
+			continue
+		}
+		report := func(problem string) {
+			problems = append(problems, fmt.Sprintf("step %d, %s: %s", k, step.Command, problem))
+		}
+		moments := h.moments(film.Steps[k-1], step)
+		isTold := make([]bool, len(moments))
+		for _, sentence := range sentences[k] {
+			isClaim, isBorneOut := false, false
+			for i, m := range moments {
+				isAbout, isTrue := judgeSentence(sentence, m)
+				isClaim = isClaim || isAbout
+				isBorneOut = isBorneOut || isTrue
+				isTold[i] = isTold[i] || isTrue
+			}
+			if (isClaim && !isBorneOut) || contradictsState(sentence, step, moments) {
+				report("false: " + sentence)
+			}
+		}
+		for i, m := range moments {
+			if !isTold[i] && slices.Contains(alwaysTold, raft.Rule(m.Rule)) {
+				report("no true sentence tells that " + m.name + " " + m.Text)
+			}
+		}
+	}
+	return problems
+}
+
+var (
+	awaitsQuorum = regexp.MustCompile(`on (\d+) of \d+ servers, .* takes a quorum of (\d+)|(\d+) of the (\d+) votes that it needs`)
+	termsDiffer  = regexp.MustCompile(`follow entry \d+ of term (\d+), and its own entry \d+ is of term (\d+)`)
+)
+
+// contradictsState judges the sentences that say what a server is waiting for, or why it rejects entries.
+func contradictsState(sentence string, step play.Step, moments []moment) bool {
+	if match := awaitsQuorum.FindStringSubmatch(sentence); match != nil {
+		n := numbers(match[1:]) // One of the two pairs is 0, 0.
+		return n[0]+n[2] >= n[1]+n[3]
+	}
+	if match := termsDiffer.FindStringSubmatch(sentence); match != nil {
+		return match[1] == match[2]
+	}
+	name, predicate, _ := strings.Cut(sentence, " ")
+	var last play.Event // the last message that the subject has sent or received
+	for _, e := range step.Events {
+		if e.ID != 0 && nameOf(e.At) == name {
+			last = e
+		}
+	}
+	hasSent := last.Kind == string(sim.Sent)
+	switch {
+	case strings.HasPrefix(predicate, "replies once its state is synced"):
+		return hasSent && last.About != 0
+	case strings.HasPrefix(predicate, "requests votes once"):
+		return hasSent && last.Label == "RequestVote" && raft.Term(last.Term) == step.Servers[last.At-1].Term
+	case strings.HasPrefix(predicate, "learns of term"):
+		return !slices.ContainsFunc(moments, func(m moment) bool { return m.name == name && m.Rule == string(raft.RuleHigherTerm) })
+	}
+	return false
+}
