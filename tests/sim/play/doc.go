@@ -31,6 +31,7 @@
 //   - narration.go: script files, and the narration in their comments.
 //   - film.go: films.
 //   - moves.go: the commands that the web UI offers as buttons.
+//   - witness.go: the reasons for decisions, which it checks against the state of the cluster.
 //   - why.go: explanations of why a server rejects a request or is waiting.
 //   - headline.go: the summary of a running cluster.
 //   - places.go: the line of code behind each rule and each log line.
