@@ -79,7 +79,7 @@ func (c cluster) rivalry(current, stale sim.ServerState) string {
 		return fmt.Sprintf("%s and %s both lead term %d, although a term may have only one leader.", current.Name, stale.Name, current.Term)
 	}
 	if len(c.deposers(stale)) > 0 {
-		return fmt.Sprintf("Two leaders, but not for long: %s steps down as soon as it hears of term %d, which %s leads.",
+		return fmt.Sprintf("Two leaders, but not for long: %s must step down as soon as it hears of term %d, which %s leads.",
 			stale.Name, current.Term, current.Name)
 	}
 	if obstacle := c.obstacle(current); obstacle != "" {

@@ -39,7 +39,7 @@ func TestHeadlineNamesTheReason(t *testing.T) {
 		"cut n1 n2 n3 n4 n5; timeout n1; heal":                    "n1 is in term 3, so n3, the leader of term 2, must step down",
 		"cut n3 n4 | n1 n2 n5":                                    "n3 still leads, but is in touch with only 2 of 5 servers",
 		"cut n3 n4 | n1 n2 n5; timeout n5; settle":                "n3, of term 2, reaches only 2 of 5 servers, itself included, so its clients wait.",
-		"cut n3 n4 | n1 n2 n5; timeout n5; settle; heal":          "n3 steps down as soon as it hears of term 3",
+		"cut n3 n4 | n1 n2 n5; timeout n5; settle; heal":          "n3 must step down as soon as it hears of term 3",
 	} {
 		assert.Contains(t, strings.Join(lastStep(led+commands).Headline, " "), want, commands)
 	}
