@@ -54,7 +54,7 @@ func TestMutantsTypeCheck(t *testing.T) {
 func TestMutantsOfMiniTypeCheck(t *testing.T) {
 	inRoot(t)
 	code := typecheck.Load(t, "./cmd/mini")
-	for _, folder := range []string{"tests/mutants/mini", "tests/mutants/lab", "tests/mutants/lab/correct", "tests/mutants/lab/beginners"} {
+	for _, folder := range []string{"tests/mutants/mini", "tests/mutants/submissions", "tests/mutants/submissions/correct", "tests/mutants/submissions/beginners"} {
 		mutants, err := mutant.Load(folder, nil)
 		require.NoError(t, err)
 		for _, m := range mutants {

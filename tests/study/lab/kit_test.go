@@ -51,7 +51,7 @@ func (h handout) solve(t *testing.T, solution string, m mutant.Mutant) {
 func (h handout) solveWith(t *testing.T, m mutant.Mutant) { h.solve(t, path.Dir(m.Edits[0].File), m) }
 
 func findMutant(t *testing.T, name string) mutant.Mutant {
-	found, err := mutant.Load(filepath.Join(root, "tests/mutants/lab"), []string{name})
+	found, err := mutant.Load(filepath.Join(root, "tests/mutants/submissions"), []string{name})
 	require.NoError(t, err)
 	return found[0]
 }

@@ -24,7 +24,7 @@ func needsMutantsFlag(t *testing.T) {
 func loadMutants(t *testing.T, subfolders ...string) (all []mutant.Mutant) {
 	needsMutantsFlag(t)
 	for _, subfolder := range subfolders {
-		mutants, err := mutant.Load(filepath.Join(root, "tests/mutants/lab", subfolder), nil)
+		mutants, err := mutant.Load(filepath.Join(root, "tests/mutants/submissions", subfolder), nil)
 		require.NoError(t, err)
 		all = append(all, mutants...)
 	}

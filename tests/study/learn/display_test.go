@@ -5,13 +5,13 @@ import (
 	"testing"
 
 	"dbdb/tests/study/learn/display"
-	"dbdb/tests/study/learn/lab"
+	"dbdb/tests/study/learn/rig"
 
 	"github.com/stretchr/testify/assert"
 )
 
 func TestStepsAreCountedAsInThePlayground(t *testing.T) {
-	f := &lab.Finding{Script: []string{"cluster 3", "timeout n1", "settle"}, At: 2}
+	f := &rig.Finding{Script: []string{"cluster 3", "timeout n1", "settle"}, At: 2}
 	assert.Contains(t, display.Finding(f, raftCourse, 1), "in step 2 of")
 	assert.True(t, strings.HasPrefix(display.PlaygroundAddress(f), "#own/free/1/"), "it opens before that step")
 	f.Property = "Election Safety"

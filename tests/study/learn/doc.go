@@ -36,7 +36,7 @@
 //   - workbook reads and edits the student's files.
 //   - overlay generates Go code in which each exercise calls either the student's solution or the reference.
 //   - compiler builds that code into a test program, the runner.
-//   - lab defines a job and a finding, and runs the direct cases.
+//   - rig defines a job and a finding, and runs the direct cases.
 //   - runner tests the solutions, with direct cases and in clusters.
 //   - judge compiles the runner, starts it with a job, and returns its finding.
 //   - display turns a finding into text.

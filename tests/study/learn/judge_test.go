@@ -11,8 +11,8 @@ import (
 
 	"dbdb/tests/study/learn/display"
 	"dbdb/tests/study/learn/judge"
-	"dbdb/tests/study/learn/lab"
 	"dbdb/tests/study/learn/overlay"
+	"dbdb/tests/study/learn/rig"
 	"dbdb/tests/study/learn/source"
 
 	"github.com/stretchr/testify/assert"
@@ -160,7 +160,7 @@ func testFileFromWindows(t *testing.T, j *judge.Judge) {
 }
 
 // mustFind runs a job that must reveal a mistake.
-func mustFind(t *testing.T, j *judge.Judge, job lab.Job) *lab.Finding {
+func mustFind(t *testing.T, j *judge.Judge, job rig.Job) *rig.Finding {
 	finding, err := j.Run(job)
 	require.NoError(t, err)
 	require.NotNil(t, finding)

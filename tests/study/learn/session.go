@@ -11,7 +11,7 @@ import (
 	"dbdb/tests/study/learn/course"
 	"dbdb/tests/study/learn/display"
 	"dbdb/tests/study/learn/judge"
-	"dbdb/tests/study/learn/lab"
+	"dbdb/tests/study/learn/rig"
 	"dbdb/tests/study/learn/workbook"
 )
 
@@ -25,7 +25,7 @@ type session struct {
 	current *course.Exercise
 
 	// These fields describe the code as it was last saved.
-	finding          *lab.Finding // the counterexample to the current exercise, or nil
+	finding          *rig.Finding // the counterexample to the current exercise, or nil
 	isJudged         bool         // whether the code has compiled, and the judge has reached a verdict
 	isCorrect        bool         // whether the current exercise has passed
 	hasPassedChapter bool         // whether all functions have passed together

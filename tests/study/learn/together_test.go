@@ -7,8 +7,8 @@ import (
 
 	"dbdb/tests/study/learn/grade"
 	"dbdb/tests/study/learn/judge"
-	"dbdb/tests/study/learn/lab"
 	"dbdb/tests/study/learn/overlay"
+	"dbdb/tests/study/learn/rig"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -113,10 +113,10 @@ const doesNotWaitForASnapshot = `
 `
 
 // firstVariant is the number of the only variant that an exercise has in these tests.
-const firstVariant = lab.Yours + 1
+const firstVariant = rig.Yours + 1
 
 // passedAlone returns the grades of solutions that have passed alone, as a list and by name.
-func passedAlone(solutions lab.Solutions) (grades []*grade.Grade, byName map[string]*grade.Grade) {
+func passedAlone(solutions rig.Solutions) (grades []*grade.Grade, byName map[string]*grade.Grade) {
 	byName = map[string]*grade.Grade{}
 	for name := range solutions {
 		byName[name] = &grade.Grade{Exercise: name, Status: grade.Passed}
@@ -137,9 +137,9 @@ func testTogether(t *testing.T, j *judge.Judge) {
 	}))
 	grader := grade.Grader{Judge: j, Book: w}
 	t.Run("a failure that does not repeat is no clash", func(t *testing.T) {
-		passing := lab.Solutions{"startElection": lab.Yours, "countVote": firstVariant}
+		passing := rig.Solutions{"startElection": rig.Yours, "countVote": firstVariant}
 		grades, byName := passedAlone(passing)
-		grader.TogetherIn(lab.Job{FirstSeed: 1, Seeds: 1}, grades, passing)
+		grader.TogetherIn(rig.Job{FirstSeed: 1, Seeds: 1}, grades, passing)
 		assert.Regexp(t, `^note This failure does not repeat.* exit status 3`, oneLine(byName["countVote"].Message))
 	})
 	testBlame(t, grader)
@@ -148,36 +148,36 @@ func testTogether(t *testing.T, j *judge.Judge) {
 
 func testBlame(t *testing.T, grader grade.Grader) {
 	cases := map[string]struct {
-		job     lab.Job
-		wrong   lab.Solutions
+		job     rig.Job
+		wrong   rig.Solutions
 		pattern string
 	}{
 		"a clash": {
-			job:   lab.Job{Schedules: 2},
-			wrong: lab.Solutions{"startReadRound": lab.Yours, "finishReadRound": lab.Yours},
+			job:   rig.Job{Schedules: 2},
+			wrong: rig.Solutions{"startReadRound": rig.Yours, "finishReadRound": rig.Yours},
 			pattern: `^clash startReadRound and finishReadRound each pass alone, but fail together.* ` +
 				`cluster In the playground's \d+-step scenario`,
 		},
 		"a crash": {
-			job:   lab.Job{FirstSeed: 1, Seeds: 1},
-			wrong: lab.Solutions{"isUpToDate": lab.Yours, "appendAsLeader": lab.Yours},
+			job:   rig.Job{FirstSeed: 1, Seeds: 1},
+			wrong: rig.Solutions{"isUpToDate": rig.Yours, "appendAsLeader": rig.Yours},
 			pattern: `^clash isUpToDate and appendAsLeader each pass alone.* ` +
 				`exit status 3 \(in the simulator: go test .* -seed=1 -v\)`,
 		},
 		"a hang": {
-			job:     lab.Job{Schedules: 2},
-			wrong:   lab.Solutions{"vote": firstVariant},
+			job:     rig.Job{Schedules: 2},
+			wrong:   rig.Solutions{"vote": firstVariant},
 			pattern: `does not return`,
 		},
 	}
 	for name, c := range cases {
 		t.Run(name+" fails only the functions that are to blame", func(t *testing.T) {
 			t.Parallel()
-			passing := lab.Solutions{"startElection": lab.Yours}
+			passing := rig.Solutions{"startElection": rig.Yours}
 			maps.Copy(passing, c.wrong)
 			grades, byName := passedAlone(passing)
 			grader.TogetherIn(c.job, grades, passing)
-			assert.Equal(t, lab.Solutions{"startElection": lab.Yours}, passing)
+			assert.Equal(t, rig.Solutions{"startElection": rig.Yours}, passing)
 			assert.Equal(t, grade.Passed, byName["startElection"].Status)
 			for name := range c.wrong {
 				t.Log("\n" + byName[name].Message)
@@ -198,7 +198,7 @@ func testUnsafeSolutions(t *testing.T, grader grade.Grader) {
 	for _, name := range unsafe {
 		t.Run("the simulator finds an unsafe "+name, func(t *testing.T) {
 			t.Parallel()
-			passing := lab.Solutions{name: firstVariant}
+			passing := rig.Solutions{name: firstVariant}
 			grades, byName := passedAlone(passing)
 			grader.Together(grades, passing) // Its scripted clusters come first, and miss the mistake.
 			t.Log("\n" + byName[name].Message)

@@ -9,8 +9,8 @@ import (
 
 	"dbdb/tests/mutants/typecheck"
 	"dbdb/tests/study/learn/course"
-	"dbdb/tests/study/learn/lab"
 	"dbdb/tests/study/learn/overlay"
+	"dbdb/tests/study/learn/rig"
 	"dbdb/tests/study/learn/source"
 	"dbdb/tests/study/learn/workbook"
 
@@ -20,7 +20,7 @@ import (
 
 // The go command does not see the course's code, so a rename in the core would otherwise break it unnoticed.
 func TestCourseTypeChecks(t *testing.T) {
-	code := typecheck.Load(t, "./cmd/dbdb", "./tests/study/learn/lab")
+	code := typecheck.Load(t, "./cmd/dbdb", "./tests/study/learn/rig")
 	w := projectWorkbook(t)
 	variants, bodies := loadVariants(t)
 
@@ -34,7 +34,7 @@ func TestCourseTypeChecks(t *testing.T) {
 		located[&e] = []string{offeredNames(t, &e)}
 		for _, v := range variants {
 			if v.exercise == original && v.file != "" {
-				body := bodies[original][v.number-lab.Yours-1]
+				body := bodies[original][v.number-rig.Yours-1]
 				located[&e] = append(located[&e], locate(t, &e, v.file, v.heading(), body))
 			}
 		}

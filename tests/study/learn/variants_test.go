@@ -10,8 +10,8 @@ import (
 	"dbdb/tests/study/learn/course"
 	"dbdb/tests/study/learn/display"
 	"dbdb/tests/study/learn/judge"
-	"dbdb/tests/study/learn/lab"
 	"dbdb/tests/study/learn/overlay"
+	"dbdb/tests/study/learn/rig"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -23,7 +23,7 @@ type variant struct {
 	exercise *course.Exercise
 	title    string
 	pattern  string
-	number   int    // selects it in lab.Solutions
+	number   int    // selects it in rig.Solutions
 	file     string // is empty for a stub
 }
 
@@ -37,9 +37,9 @@ func (v variant) heading() string {
 	return "== " + v.title + ": " + v.pattern + "\n"
 }
 
-func (v variant) job(schedules int) lab.Job {
-	return lab.Job{
-		Solutions: lab.Solutions{v.exercise.Name: v.number},
+func (v variant) job(schedules int) rig.Job {
+	return rig.Job{
+		Solutions: rig.Solutions{v.exercise.Name: v.number},
 		Cases:     true,
 		Schedules: schedules,
 		Chapter:   v.exercise.Chapter.Number,
@@ -47,7 +47,7 @@ func (v variant) job(schedules int) lab.Job {
 }
 
 // verdict formats a finding for a student who is in the variant's chapter.
-func (v variant) verdict(finding *lab.Finding) string {
+func (v variant) verdict(finding *rig.Finding) string {
 	return display.Finding(finding, raftCourse, v.exercise.Chapter.Number)
 }
 
@@ -56,7 +56,7 @@ func loadVariants(t *testing.T) (all []variant, bodies overlay.Variants) {
 	bodies = overlay.Variants{}
 	add := func(e *course.Exercise, file, title, pattern, body string) {
 		bodies[e] = append(bodies[e], body)
-		number := lab.Yours + len(bodies[e])
+		number := rig.Yours + len(bodies[e])
 		all = append(all, variant{exercise: e, title: title, pattern: pattern, number: number, file: file})
 	}
 	paths, _ := filepath.Glob("tests/study/learn/testdata/solutions/[^.]*.txt")

@@ -7,7 +7,7 @@ import (
 	"dbdb/tests/study/learn/course"
 	"dbdb/tests/study/learn/display"
 	"dbdb/tests/study/learn/judge"
-	"dbdb/tests/study/learn/lab"
+	"dbdb/tests/study/learn/rig"
 	"dbdb/tests/study/learn/source"
 )
 
@@ -44,7 +44,7 @@ func (s *session) showVerdict() {
 }
 
 // judgeCurrent returns a counterexample to the current exercise, or nil if its function is correct or empty.
-func (s *session) judgeCurrent() (*lab.Finding, error) {
+func (s *session) judgeCurrent() (*rig.Finding, error) {
 	e := s.current
 	if err := s.book.Reload(); err != nil {
 		return nil, err

@@ -18,8 +18,8 @@ import (
 	"dbdb/tests/sim/play"
 	"dbdb/tests/study/learn/course"
 	"dbdb/tests/study/learn/judge"
-	"dbdb/tests/study/learn/lab"
 	"dbdb/tests/study/learn/overlay"
+	"dbdb/tests/study/learn/rig"
 	"dbdb/tests/study/learn/workbook"
 
 	"github.com/stretchr/testify/assert"
@@ -185,7 +185,7 @@ func TestSolutionsOfPuzzlesGetNoFalseReason(t *testing.T) {
 type wrongSolution struct {
 	title    string
 	exercise *course.Exercise
-	number   int // selects it in lab.Solutions
+	number   int // selects it in rig.Solutions
 }
 
 // loadWrongSolutions includes the empty function of each exercise.
@@ -193,7 +193,7 @@ func loadWrongSolutions(t *testing.T, c *course.Course) (all []wrongSolution, bo
 	bodies = overlay.Variants{}
 	add := func(e *course.Exercise, title, body string) {
 		bodies[e] = append(bodies[e], body)
-		all = append(all, wrongSolution{title: title, exercise: e, number: lab.Yours + len(bodies[e])})
+		all = append(all, wrongSolution{title: title, exercise: e, number: rig.Yours + len(bodies[e])})
 	}
 	paths, err := filepath.Glob("tests/study/learn/testdata/solutions/[^.]*.txt")
 	require.NoError(t, err)
@@ -219,13 +219,13 @@ func loadWrongSolutions(t *testing.T, c *course.Course) (all []wrongSolution, bo
 // selectsSolution is an additional file of the core. It reads a variable such as SOLUTION="vote 3".
 const selectsSolution = `package main
 
-import ("fmt"; "os"; "dbdb/tests/study/learn/lab")
+import ("fmt"; "os"; "dbdb/tests/study/learn/rig")
 
 func init() {
 	var exercise string
 	var number int
 	fmt.Sscan(os.Getenv("SOLUTION"), &exercise, &number)
-	lab.Use(lab.Solutions{exercise: number})
+	rig.Use(rig.Solutions{exercise: number})
 }
 `
 
@@ -286,7 +286,7 @@ func TestWrongSolutionsGetNoFalseReason(t *testing.T) {
 	require.NoError(t, j.Compile(w, bodies))
 	for _, s := range solutions {
 		t.Run(s.title, func(t *testing.T) {
-			job := lab.Job{Solutions: lab.Solutions{s.exercise.Name: s.number}, Cases: true, Schedules: 2, Chapter: s.exercise.Chapter.Number}
+			job := rig.Job{Solutions: rig.Solutions{s.exercise.Name: s.number}, Cases: true, Schedules: 2, Chapter: s.exercise.Chapter.Number}
 			finding, err := j.Run(job)
 			require.NoError(t, err)
 			require.NotNil(t, finding)

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"dbdb/tests/study/learn/course"
-	"dbdb/tests/study/learn/lab"
+	"dbdb/tests/study/learn/rig"
 )
 
 const (
@@ -15,7 +15,7 @@ const (
 )
 
 // Finding formats a counterexample for a student who has reached a chapter of the course.
-func Finding(f *lab.Finding, c *course.Course, chapterReached int) string {
+func Finding(f *rig.Finding, c *course.Course, chapterReached int) string {
 	text := steps(f.Steps)
 	text += Labelled("yours", f.Yours...)
 	text += Labelled("Raft's", f.Reference...)
@@ -24,7 +24,7 @@ func Finding(f *lab.Finding, c *course.Course, chapterReached int) string {
 	case f.Seed != 0:
 		run := fmt.Sprintf("seed %d of the simulator", f.Seed)
 		text = Labelled("cluster", violation(f, run)) + text
-		text += Labelled("replay", lab.ReplayCommand(f.Seed))
+		text += Labelled("replay", rig.ReplayCommand(f.Seed))
 	case f.Script != nil:
 		paragraphs := scenario(f)
 		if f.Chapter > chapterReached {
@@ -38,7 +38,7 @@ func Finding(f *lab.Finding, c *course.Course, chapterReached int) string {
 }
 
 // steps numbers the steps of a counterexample. Of a long one, it shows the first step and the last ones.
-func steps(all []lab.Step) string {
+func steps(all []rig.Step) string {
 	if len(all) == 0 {
 		return ""
 	}
@@ -58,7 +58,7 @@ func steps(all []lab.Step) string {
 }
 
 // step formats a step, and below it what the student's code printed.
-func step(number int, s lab.Step) string {
+func step(number int, s rig.Step) string {
 	text := Wrap(fmt.Sprintf("  %2d. ", number), s.Text)
 	if s.Printed == "" {
 		return text
@@ -74,7 +74,7 @@ func step(number int, s lab.Step) string {
 }
 
 // scenario says what the script of a finding shows.
-func scenario(f *lab.Finding) []string {
+func scenario(f *rig.Finding) []string {
 	departure := fmt.Sprintf("Your server first departs from Raft in step %d of the playground's scenario.", f.At)
 	switch {
 	case f.Property == "":
@@ -88,7 +88,7 @@ func scenario(f *lab.Finding) []string {
 }
 
 // violation says what goes wrong in a run.
-func violation(f *lab.Finding, run string) string {
+func violation(f *rig.Finding, run string) string {
 	switch {
 	case f.Property == "panic":
 		return fmt.Sprintf("In %s, a server panics: %s.", run, f.Detail)
@@ -100,7 +100,7 @@ func violation(f *lab.Finding, run string) string {
 }
 
 // PlaygroundAddress returns the URL fragment that opens a finding's script, paused just before the wrong step.
-func PlaygroundAddress(f *lab.Finding) string {
+func PlaygroundAddress(f *rig.Finding) string {
 	address := fmt.Sprintf("#own/free/%d", max(f.At-1, 0))
 	for _, line := range f.Script {
 		address += "/" + url.QueryEscape(line)

@@ -13,7 +13,7 @@ import (
 	"dbdb/tests/study/learn/course"
 	"dbdb/tests/study/learn/display"
 	"dbdb/tests/study/learn/judge"
-	"dbdb/tests/study/learn/lab"
+	"dbdb/tests/study/learn/rig"
 	"dbdb/tests/study/learn/workbook"
 )
 
@@ -34,7 +34,7 @@ type Grade struct {
 	Message    string `json:"message,omitempty"`
 	Playground string `json:"playground,omitempty"` // the address of the counterexample
 
-	finding *lab.Finding // nil unless the exercise has failed with a counterexample
+	finding *rig.Finding // nil unless the exercise has failed with a counterexample
 }
 
 // Grader grades the solutions of a workbook.
@@ -52,7 +52,7 @@ func (g Grader) All(exercises []*course.Exercise) []*Grade {
 		compileErr = g.Judge.Compile(g.Book, nil)
 	}
 	var grades []*Grade
-	passing := lab.Solutions{}
+	passing := rig.Solutions{}
 	for _, e := range exercises {
 		grade := &Grade{Exercise: e.Name, Chapter: e.Chapter.Name, Status: Unwritten}
 		switch {
@@ -68,7 +68,7 @@ func (g Grader) All(exercises []*course.Exercise) []*Grade {
 			g.alone(e, grade)
 		}
 		if grade.Status == Passed {
-			passing[e.Name] = lab.Yours
+			passing[e.Name] = rig.Yours
 		}
 		grades = append(grades, grade)
 	}
@@ -95,7 +95,7 @@ func (g Grader) alone(e *course.Exercise, grade *Grade) {
 }
 
 // fail records why an exercise has failed: an error, or else a finding.
-func (g Grader) fail(grade *Grade, finding *lab.Finding, err error) {
+func (g Grader) fail(grade *Grade, finding *rig.Finding, err error) {
 	grade.Status = Failed
 	if err != nil {
 		grade.Message = display.Labelled("error", err.Error())

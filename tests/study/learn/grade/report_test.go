@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"dbdb/tests/study/learn/lab"
+	"dbdb/tests/study/learn/rig"
 	"dbdb/tests/verdict"
 
 	"github.com/stretchr/testify/assert"
@@ -14,7 +14,7 @@ import (
 func TestPanicThatNoClusterReachesIsAWrongResult(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "tally.json")
 	t.Setenv(verdict.FileVariable, path)
-	require.NoError(t, SubmitTally([]*Grade{{Status: Failed, finding: &lab.Finding{Panics: true}}}))
+	require.NoError(t, SubmitTally([]*Grade{{Status: Failed, finding: &rig.Finding{Panics: true}}}))
 	tallies, err := verdict.Load(path)
 	require.NoError(t, err)
 	assert.Equal(t, verdict.WrongResult, verdict.Gravest(tallies...).Kind)

@@ -6,7 +6,7 @@ import (
 
 	"dbdb/tests/study/learn/course"
 	"dbdb/tests/study/learn/display"
-	"dbdb/tests/study/learn/lab"
+	"dbdb/tests/study/learn/rig"
 )
 
 const (
@@ -19,16 +19,16 @@ const (
 )
 
 // Together runs the passing solutions together, in scripted clusters and in the simulator.
-func (g Grader) Together(grades []*Grade, passing lab.Solutions) {
-	g.TogetherIn(lab.Job{Schedules: thoroughSchedules}, grades, passing)
-	g.TogetherIn(lab.Job{FirstSeed: 1, Seeds: simulatorSeeds}, grades, passing)
+func (g Grader) Together(grades []*Grade, passing rig.Solutions) {
+	g.TogetherIn(rig.Job{Schedules: thoroughSchedules}, grades, passing)
+	g.TogetherIn(rig.Job{FirstSeed: 1, Seeds: simulatorSeeds}, grades, passing)
 }
 
 // TogetherIn runs the passing solutions together in one job. After a failure, it blames a minimal set of solutions,
 // fails their grades, removes them from passing, and repeats the job with the rest.
-func (g Grader) TogetherIn(job lab.Job, grades []*Grade, passing lab.Solutions) {
+func (g Grader) TogetherIn(job rig.Job, grades []*Grade, passing rig.Solutions) {
 	t := tester{judge: g.Judge, solutions: passing, chapter: g.Book.ChapterReached()}
-	isPassing := func(e *course.Exercise) bool { return passing[e.Name] != lab.Reference }
+	isPassing := func(e *course.Exercise) bool { return passing[e.Name] != rig.Reference }
 	for len(passing) > 0 {
 		display.Status("Running your solutions together, under faults …")
 		all := t.run(job, course.Names(course.Filter(g.Book.Course.Exercises, isPassing)))
@@ -56,7 +56,7 @@ func (g Grader) TogetherIn(job lab.Job, grades []*Grade, passing lab.Solutions) 
 }
 
 // explainBlame returns a note if the blame does not fall on exactly one solution.
-func explainBlame(t tester, job lab.Job, blamed *failure) string {
+func explainBlame(t tester, job rig.Job, blamed *failure) string {
 	names := blamed.names
 	if len(names) == 0 {
 		return display.Labelled("note",

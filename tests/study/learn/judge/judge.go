@@ -9,8 +9,8 @@ import (
 
 	"dbdb/tests/study/learn/compiler"
 	"dbdb/tests/study/learn/course"
-	"dbdb/tests/study/learn/lab"
 	"dbdb/tests/study/learn/overlay"
+	"dbdb/tests/study/learn/rig"
 	"dbdb/tests/study/learn/workbook"
 )
 
@@ -82,14 +82,14 @@ func checkSignatures(w *workbook.Workbook) error {
 
 // Check tests one compiled solution, with the reference for all other exercises. It returns nil if the solution passes.
 // With no schedules, it runs only the direct cases.
-func (j *Judge) Check(w *workbook.Workbook, e *course.Exercise, schedules int) (*lab.Finding, error) {
+func (j *Judge) Check(w *workbook.Workbook, e *course.Exercise, schedules int) (*rig.Finding, error) {
 	m := w.Solution(e)
 	stubReturn := e.Stub.Body()
 	if line := m.LineFollowedByCode(stubReturn); line > 0 {
 		return nil, fmt.Errorf("%s:%d: the code below this return never runs. Delete the line", m.File.Path, line)
 	}
-	return j.Run(lab.Job{
-		Solutions: lab.Solutions{e.Name: lab.Yours},
+	return j.Run(rig.Job{
+		Solutions: rig.Solutions{e.Name: rig.Yours},
 		Cases:     true,
 		Schedules: schedules,
 		Chapter:   w.ChapterReached(),

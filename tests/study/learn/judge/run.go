@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"dbdb/tests/study/learn/lab"
+	"dbdb/tests/study/learn/rig"
 )
 
 // maxRun limits a run in case the runner's watchdog fails. The watchdog fires much sooner, and names the step.
@@ -19,7 +19,7 @@ const maxRun = 5 * time.Minute
 
 // Run starts the runner for a job. It returns nil if the solutions pass, and an error if they crash the runner.
 // Several jobs may run at once.
-func (j *Judge) Run(job lab.Job) (*lab.Finding, error) {
+func (j *Judge) Run(job rig.Job) (*rig.Finding, error) {
 	encodedJob, err := json.Marshal(job)
 	if err != nil {
 		return nil, err
@@ -51,7 +51,7 @@ func (j *Judge) Run(job lab.Job) (*lab.Finding, error) {
 		printed, _ := os.ReadFile(output.Name()) // Without the output, the exit status must explain the crash.
 		return nil, explainCrash(string(printed), exitErr)
 	}
-	var finding *lab.Finding
+	var finding *rig.Finding
 	err = json.Unmarshal(verdict, &finding)
 	return finding, err
 }
@@ -59,7 +59,7 @@ func (j *Judge) Run(job lab.Job) (*lab.Finding, error) {
 var (
 	crashLine = regexp.MustCompile(`(?m)^(?:panic|fatal error): .*`)
 
-	// replayLine matches the lab.ReplayCommand that the runner prints before each seed.
+	// replayLine matches the rig.ReplayCommand that the runner prints before each seed.
 	replayLine = regexp.MustCompile(`^go test .*`)
 )
 
@@ -80,5 +80,5 @@ func explainCrash(output string, exitErr error) error {
 	if command := replayLine.FindString(output); command != "" {
 		why += fmt.Sprintf(" (in the simulator: %s)", command)
 	}
-	return fmt.Errorf("your code ended the process%s: %s", lab.Where(output), why)
+	return fmt.Errorf("your code ended the process%s: %s", rig.Where(output), why)
 }

@@ -16,7 +16,7 @@ const DispatchFile = "0dispatch.go"
 
 // dispatchHeader imports the packages that solutions are likely to use, because a new import forces a full build.
 const dispatchHeader = `package %s
-import ("cmp"; "errors"; "fmt"; "maps"; "math"; "os"; "slices"; "sort"; "strings"; "time"; "dbdb/tests/study/learn/lab")
+import ("cmp"; "errors"; "fmt"; "maps"; "math"; "os"; "slices"; "sort"; "strings"; "time"; "dbdb/tests/study/learn/rig")
 %s
 var _, _, _, _, _ = cmp.Less[int], errors.New, fmt.Sprint, maps.Clone[map[int]int], math.Abs
 var _, _, _, _, _ = os.Exit, slices.Sort[[]int], sort.Ints, strings.Cut, time.Now
@@ -34,20 +34,20 @@ func (d *dispatchers) text(dir string) string {
 	return header + d.methods + d.tables
 }
 
-// addExercise generates a method that calls the function which the exercise's lab.Selector selects.
+// addExercise generates a method that calls the function which the exercise's rig.Selector selects.
 func (d *dispatchers) addExercise(e *course.Exercise, isBegun bool, variants []string) {
 	yours := "nil"
 	if isBegun {
 		yours = YoursPrefix + e.Name
 	}
-	functions := []string{functionLiteral(e.Stub, e.Reference), yours} // at lab.Reference and lab.Yours
+	functions := []string{functionLiteral(e.Stub, e.Reference), yours} // at rig.Reference and rig.Yours
 	for _, body := range variants {
 		functions = append(functions, functionLiteral(e.Stub, body))
 	}
-	selector := "labSelector_" + e.Name
+	selector := "rigSelector_" + e.Name
 	d.addMethod(e.Stub, "*"+selector)
 	d.addTable(e.Stub, functions)
-	d.tables += fmt.Sprintf("var %s = lab.Selector(%q)\n", selector, e.Name)
+	d.tables += fmt.Sprintf("var %s = rig.Selector(%q)\n", selector, e.Name)
 }
 
 // addHelper generates a method that always calls the same function. The indirect call keeps the body of a student's
@@ -85,7 +85,7 @@ func (d *dispatchers) addTable(m *source.Method, functions []string) {
 	d.tables += fmt.Sprintf("func init() { %s = %s{%s} }\n", tableName(m), tableType, list(functions))
 }
 
-func tableName(m *source.Method) string { return "labAll_" + qualifiedName(m) }
+func tableName(m *source.Method) string { return "rigAll_" + qualifiedName(m) }
 
 // functionLiteral returns a function with the given body, which takes the receiver and the parameters of m.
 func functionLiteral(m *source.Method, body string) string {

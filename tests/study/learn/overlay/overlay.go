@@ -6,11 +6,11 @@
 // In outline, the code for vote is:
 //
 //	func (r *Raft) _(a RequestVoteArgs) bool { … }          // the shipped method, disabled
-//	func labYours_vote(r *Raft, a RequestVoteArgs) bool { … } // the student's method, as a function
+//	func rigYours_vote(r *Raft, a RequestVoteArgs) bool { … } // the student's method, as a function
 //
-//	func (a0 *Raft) vote(a1 RequestVoteArgs) bool { return labAll_Raft_vote[*labSelector_vote](a0, a1) }
-//	var labAll_Raft_vote = []func(*Raft, RequestVoteArgs) bool{func(…) bool { the reference }, labYours_vote}
-//	var labSelector_vote = lab.Selector("vote")
+//	func (a0 *Raft) vote(a1 RequestVoteArgs) bool { return rigAll_Raft_vote[*rigSelector_vote](a0, a1) }
+//	var rigAll_Raft_vote = []func(*Raft, RequestVoteArgs) bool{func(…) bool { the reference }, rigYours_vote}
+//	var rigSelector_vote = rig.Selector("vote")
 //
 // A solution is thus a plain function behind an indirect call. Editing it does not change the package's export data,
 // which is the summary that Go compiles the package's importers against. Package compiler therefore need not recompile
@@ -34,7 +34,7 @@ import (
 // Overlay has the text of the files that the judge's build adds or replaces, by path.
 type Overlay map[string]string
 
-// Variants has further bodies for some exercises. Their numbers follow lab.Yours.
+// Variants has further bodies for some exercises. Their numbers follow rig.Yours.
 type Variants map[*course.Exercise][]string
 
 // CasesDir has a folder of direct cases for each package.
@@ -72,7 +72,7 @@ func (o Overlay) addCases(dir string) error {
 		if err != nil {
 			return err
 		}
-		o[dir+"/lab_"+path.Base(file)] = lineDirective(file) + string(text)
+		o[dir+"/rig_"+path.Base(file)] = lineDirective(file) + string(text)
 	}
 	return nil
 }

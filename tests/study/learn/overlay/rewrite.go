@@ -11,7 +11,7 @@ import (
 )
 
 // YoursPrefix begins the name of each function that was a student's method.
-const YoursPrefix = "labYours_"
+const YoursPrefix = "rigYours_"
 
 // byteOrderMark is what some editors on Windows put at the start of a file. Go allows it only there.
 const byteOrderMark = "\ufeff"

@@ -7,7 +7,7 @@ import (
 
 	"dbdb/tests/sim"
 	"dbdb/tests/sim/play"
-	"dbdb/tests/study/learn/lab"
+	"dbdb/tests/study/learn/rig"
 )
 
 // A finding shows only a few events, so that it fits on a screen.
@@ -18,15 +18,15 @@ const (
 
 // explain describes a failure that the direct cases missed. The comparison with the reference does
 // not affect the verdict.
-func explain(script play.Script, failure *sim.Failure, solutions lab.Solutions) lab.Finding {
+func explain(script play.Script, failure *sim.Failure, solutions rig.Solutions) rig.Finding {
 	reference := record(script, nil)
 	yours := record(script, solutions) // This comes last, because the replay below needs the solutions.
-	var f lab.Finding
+	var f rig.Finding
 	for k, s := range yours {
-		f.Steps = append(f.Steps, lab.Step{Text: script[k], Printed: s.printed})
+		f.Steps = append(f.Steps, rig.Step{Text: script[k], Printed: s.printed})
 	}
 	if replay(script) == nil {
-		f.Steps = append(f.Steps, lab.Step{Text: faultsEnd})
+		f.Steps = append(f.Steps, rig.Step{Text: faultsEnd})
 	}
 	if d := firstDifference(yours, reference); d != nil {
 		yourSide, referenceSide := d.contrast()

@@ -1,6 +1,6 @@
 // Command runner judges solutions. Command learn builds it with a student's code and the direct
-// cases, and starts it with a lab.Job and the name of a file. If a solution is wrong, the runner
-// writes a lab.Finding there. Its stdout and stderr belong to the student's code.
+// cases, and starts it with a rig.Job and the name of a file. If a solution is wrong, the runner
+// writes a rig.Finding there. Its stdout and stderr belong to the student's code.
 //
 //   - main.go: the parts of a job.
 //   - verdict.go and watchdog.go: writing the finding, even if a solution never returns.
@@ -18,7 +18,7 @@ import (
 	"os"
 	"runtime/debug"
 
-	"dbdb/tests/study/learn/lab"
+	"dbdb/tests/study/learn/rig"
 )
 
 func main() {
@@ -38,7 +38,7 @@ func main() {
 	}
 	if job.Cases {
 		for exercise, solution := range job.Solutions {
-			v.report(lab.Check(exercise, solution))
+			v.report(rig.Check(exercise, solution))
 		}
 	}
 	s := search{job: job, verdict: v}
@@ -53,7 +53,7 @@ func main() {
 	v.exit(nil)
 }
 
-func parseJob() (job lab.Job, ok bool) {
+func parseJob() (job rig.Job, ok bool) {
 	if len(os.Args) != 3 {
 		return job, false
 	}

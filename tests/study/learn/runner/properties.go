@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"dbdb/tests/sim"
-	"dbdb/tests/study/learn/lab"
+	"dbdb/tests/study/learn/rig"
 )
 
 // properties explains the main checks of package sim: the harm of a violation, and the rule.
@@ -77,7 +77,7 @@ var properties = map[string]struct{ harm, rule string }{
 const liveness = "Recovery in time"
 
 // addViolation records in a finding which check has failed.
-func addViolation(f *lab.Finding, failure *sim.Failure) {
+func addViolation(f *rig.Finding, failure *sim.Failure) {
 	f.Property = failure.Check
 	f.Kind = failure.Kind
 	f.Harm = properties[failure.Check].harm
@@ -85,15 +85,15 @@ func addViolation(f *lab.Finding, failure *sim.Failure) {
 }
 
 // addReason explains in a finding why the failed check matters.
-func addReason(f *lab.Finding, failure *sim.Failure) {
+func addReason(f *rig.Finding, failure *sim.Failure) {
 	if failure.Check != "panic" {
 		f.Because = cmp.Or(properties[failure.Check].rule, "This must hold after every step: "+failure.Check+".")
 		return
 	}
-	what, because := lab.ExplainPanic(failure.Detail)
+	what, because := rig.ExplainPanic(failure.Detail)
 	f.Yours = append(f.Yours, what)
 	f.Because = because
-	if strings.HasPrefix(failure.Detail, "runtime error") && lab.Where(failure.Detail) == "" {
+	if strings.HasPrefix(failure.Detail, "runtime error") && rig.Where(failure.Detail) == "" {
 		f.Because = "The panic is outside your functions. " +
 			"An earlier call of one of them left a state that the rest of the server does not expect."
 	}

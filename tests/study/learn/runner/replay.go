@@ -7,7 +7,7 @@ import (
 	"dbdb/raft"
 	"dbdb/tests/sim"
 	"dbdb/tests/sim/play"
-	"dbdb/tests/study/learn/lab"
+	"dbdb/tests/study/learn/rig"
 )
 
 // faultsEnd is the step that follows a script when the cluster must recover.
@@ -27,13 +27,13 @@ func replayAndRecover(script play.Script) *sim.Failure {
 		stage.Abandon()
 		return stage.Failure()
 	}
-	lab.Note(faultsEnd)
+	rig.Note(faultsEnd)
 	return stage.Finish()
 }
 
 func playUntilFailure(script play.Script) *play.Player {
-	lab.Begin()
-	p := &play.Player{Step: lab.Note}
+	rig.Begin()
+	p := &play.Player{Step: rig.Note}
 	for _, line := range script {
 		p.Do(line)
 		if p.Stage.Failure() != nil {
@@ -67,16 +67,16 @@ func (s *step) add(e sim.StageEvent) {
 
 // record plays a script until its end, or until a check fails, and returns what happened in each step.
 // The solutions stay in use afterwards.
-func record(script play.Script, solutions lab.Solutions) []step {
-	lab.Use(solutions)
-	lab.Begin()
-	lab.Printed() // This discards earlier output.
+func record(script play.Script, solutions rig.Solutions) []step {
+	rig.Use(solutions)
+	rig.Begin()
+	rig.Printed() // This discards earlier output.
 	var steps []step
 	var current step
-	p := &play.Player{Step: lab.Note, Watch: current.add}
+	p := &play.Player{Step: rig.Note, Watch: current.add}
 	for _, line := range script {
 		p.Do(line)
-		current.printed = lab.Printed()
+		current.printed = rig.Printed()
 		steps = append(steps, current)
 		current = step{}
 		if p.Stage.Failure() != nil {

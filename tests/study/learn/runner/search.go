@@ -5,7 +5,7 @@ import (
 
 	"dbdb/tests/sim"
 	"dbdb/tests/sim/play"
-	"dbdb/tests/study/learn/lab"
+	"dbdb/tests/study/learn/rig"
 )
 
 const (
@@ -22,7 +22,7 @@ const (
 // search looks for a run of a cluster that violates a property of package sim: one of Figure 3, a
 // guarantee to clients, or recovery once all faults end. It never compares runs to reach a verdict.
 type search struct {
-	job     lab.Job
+	job     rig.Job
 	verdict *verdict
 }
 
@@ -31,7 +31,7 @@ type search struct {
 func (s search) run() {
 	reached, later := transcripts(s.job.Chapter)
 	direct := s.verdict.finding
-	lab.Use(s.job.Solutions)
+	rig.Use(s.job.Solutions)
 	if f := splitVotes(direct); f != nil {
 		s.verdict.report(f)
 		return
@@ -56,7 +56,7 @@ func (s search) run() {
 
 // replayScript plays only the script of the job.
 func (s search) replayScript() {
-	lab.Use(s.job.Solutions)
+	rig.Use(s.job.Solutions)
 	if failure := replayAndRecover(s.job.Script); failure != nil {
 		s.reportFailure(s.job.Script, failure, nil)
 	}
@@ -85,8 +85,8 @@ func firstFailure(scripts []play.Script, random randomScripts) (play.Script, *si
 	}
 	for k := range random.schedules {
 		seed := uint64(random.firstSeed + k)
-		lab.Begin()
-		p := &play.Player{Step: lab.Note}
+		rig.Begin()
+		p := &play.Player{Step: rig.Note}
 		script, failure := p.Schedule(seed, wordsAfter(random.chapter))
 		if failure != nil {
 			return script, failure
@@ -97,7 +97,7 @@ func firstFailure(scripts []play.Script, random randomScripts) (play.Script, *si
 
 // shrink returns a shorter script that also fails.
 func shrink(script play.Script, failure *sim.Failure) (play.Script, *sim.Failure) {
-	lab.Begin()
+	rig.Begin()
 	short, shortFailure := script.ShrinkWithin(shrinkBudget)
 	if shortFailure == nil { // The solution is not deterministic.
 		return script, failure
@@ -112,8 +112,8 @@ func showsFailureClearly(script play.Script) bool {
 }
 
 // reportFailure reports a script that fails. The finding keeps the steps and the reason of a failed direct case.
-func (s search) reportFailure(script play.Script, failure *sim.Failure, direct *lab.Finding) {
-	var f lab.Finding
+func (s search) reportFailure(script play.Script, failure *sim.Failure, direct *rig.Finding) {
+	var f rig.Finding
 	if direct != nil {
 		f = *direct
 	} else {

@@ -6,7 +6,7 @@ import (
 	"dbdb/raft"
 	"dbdb/tests/sim"
 	"dbdb/tests/sim/play"
-	"dbdb/tests/study/learn/lab"
+	"dbdb/tests/study/learn/rig"
 	kinds "dbdb/tests/verdict"
 )
 
@@ -29,7 +29,7 @@ var symmetricCluster = fmt.Sprintf("cluster %d random-timeouts", symmetricServer
 
 // splitVotes returns a finding if all servers become candidates in the same tick, again and again.
 // It keeps the steps and the reason of a direct case that has failed.
-func splitVotes(direct *lab.Finding) *lab.Finding {
+func splitVotes(direct *rig.Finding) *rig.Finding {
 	waits := simultaneousTimeouts()
 	if len(waits) < maxSplitVotes {
 		return nil
@@ -39,12 +39,12 @@ func splitVotes(direct *lab.Finding) *lab.Finding {
 		script = append(script, tickAll(ticks)...)
 		script = append(script, "settle")
 	}
-	var f lab.Finding
+	var f rig.Finding
 	if direct != nil {
 		f = *direct
 	} else {
 		for _, line := range script {
-			f.Steps = append(f.Steps, lab.Step{Text: line})
+			f.Steps = append(f.Steps, rig.Step{Text: line})
 		}
 		f.Because = "Election timeouts must be random, and drawn anew for each election. " +
 			"Then one server usually times out first, and wins before the others do (§5.2)."
@@ -65,8 +65,8 @@ func splitVotes(direct *lab.Finding) *lab.Finding {
 // same tick. It stops at the first election that only some of them start.
 func simultaneousTimeouts() (waits []int) {
 	candidates := map[string]bool{}
-	lab.Begin()
-	p := &play.Player{Step: lab.Note, Watch: func(e sim.StageEvent) {
+	rig.Begin()
+	p := &play.Player{Step: rig.Note, Watch: func(e sim.StageEvent) {
 		if e.Event.Rule == raft.RuleCampaign {
 			candidates[e.At.Name] = true
 		}

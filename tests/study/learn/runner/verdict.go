@@ -5,7 +5,7 @@ import (
 	"os"
 	"sync"
 
-	"dbdb/tests/study/learn/lab"
+	"dbdb/tests/study/learn/rig"
 )
 
 // verdict holds the best finding so far. Each finding is written at once, because the student's
@@ -13,11 +13,11 @@ import (
 type verdict struct {
 	mu      sync.Mutex
 	file    string
-	finding *lab.Finding
+	finding *rig.Finding
 }
 
 // report replaces the finding. A nil finding is ignored.
-func (v *verdict) report(f *lab.Finding) {
+func (v *verdict) report(f *rig.Finding) {
 	if f == nil {
 		return
 	}
@@ -29,7 +29,7 @@ func (v *verdict) report(f *lab.Finding) {
 
 // exit ends the process. If nothing was found before, the verdict is fallback. Even a nil verdict is written, so that
 // a missing file means a crash.
-func (v *verdict) exit(fallback *lab.Finding) {
+func (v *verdict) exit(fallback *rig.Finding) {
 	v.mu.Lock() // The lock is never released, so no other goroutine can be writing when the process ends.
 	if v.finding == nil {
 		v.finding = fallback

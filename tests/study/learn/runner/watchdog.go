@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"time"
 
-	"dbdb/tests/study/learn/lab"
+	"dbdb/tests/study/learn/rig"
 )
 
 const (
@@ -32,7 +32,7 @@ func watch(v *verdict, maxCPUTime time.Duration) {
 		idle           time.Duration
 	)
 	for range time.Tick(watchPeriod) {
-		steps, count := lab.StepsSoFar()
+		steps, count := rig.StepsSoFar()
 		cpu := cpuTime()
 		switch {
 		case count != lastCount: // A new step has begun.
@@ -64,21 +64,21 @@ func cpuTime() time.Duration {
 }
 
 // describeHang returns the finding for a solution that does not return from the last of these steps.
-func describeHang(steps []string) *lab.Finding {
+func describeHang(steps []string) *rig.Finding {
 	stacks := make([]byte, 1<<16)
 	n := runtime.Stack(stacks, true)
-	f := &lab.Finding{
+	f := &rig.Finding{
 		Hangs:     true,
-		Yours:     []string{"does not return" + lab.Where(string(stacks[:n]))},
+		Yours:     []string{"does not return" + rig.Where(string(stacks[:n]))},
 		Reference: []string{"returns at once"},
 		Because: "This is an endless loop, or a wait. Raft's functions never wait: nothing else changes the state " +
 			"while one runs. Index is unsigned, so i >= 0 is always true.",
 	}
 	for _, step := range steps {
-		f.Steps = append(f.Steps, lab.Step{Text: step})
+		f.Steps = append(f.Steps, rig.Step{Text: step})
 	}
 	if len(steps) > 0 {
-		f.Steps[len(steps)-1].Printed = lab.Printed()
+		f.Steps[len(steps)-1].Printed = rig.Printed()
 	}
 	return f
 }

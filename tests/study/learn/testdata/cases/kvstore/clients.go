@@ -5,13 +5,13 @@ import (
 	"strings"
 
 	"dbdb/raft"
-	"dbdb/tests/study/learn/lab"
+	"dbdb/tests/study/learn/rig"
 )
 
-func init() { lab.Register("executeOnce", labExecuteOnce) }
+func init() { rig.Register("executeOnce", rigExecuteOnce) }
 
-// labRequest is a numbered request. Sessions 1 and 2 exist. Without a session, it deletes x.
-type labRequest struct {
+// rigRequest is a numbered request. Sessions 1 and 2 exist. Without a session, it deletes x.
+type rigRequest struct {
 	session     raft.Index
 	slot        int
 	seq         uint64
@@ -20,48 +20,48 @@ type labRequest struct {
 	early       bool // keyed, with a position that is valid only in later entries
 }
 
-func labExecuteOnce(c *lab.Cases) {
-	try := func(requests []labRequest) {
-		c.Try(func(t *lab.Trial) { labTryRequests(t, requests) })
+func rigExecuteOnce(c *rig.Cases) {
+	try := func(requests []rigRequest) {
+		c.Try(func(t *rig.Trial) { rigTryRequests(t, requests) })
 	}
-	first := labRequest{session: 1, seq: 1}
-	second := labRequest{session: 1, seq: 2}
-	afterGap := labRequest{session: 1, seq: 5}
-	lab.Sequences([]labRequest{first, second, afterGap}, 4, try)
+	first := rigRequest{session: 1, seq: 1}
+	second := rigRequest{session: 1, seq: 2}
+	afterGap := rigRequest{session: 1, seq: 5}
+	rig.Sequences([]rigRequest{first, second, afterGap}, 4, try)
 
-	otherSession := labRequest{session: 2, seq: 1}
-	otherSlot := labRequest{session: 1, slot: 1, seq: 1}
-	unknownSession := labRequest{session: 9, seq: 1}
-	lab.Sequences([]labRequest{first, second, otherSession, otherSlot, unknownSession}, 3, try)
+	otherSession := rigRequest{session: 2, seq: 1}
+	otherSlot := rigRequest{session: 1, slot: 1, seq: 1}
+	unknownSession := rigRequest{session: 9, seq: 1}
+	rig.Sequences([]rigRequest{first, second, otherSession, otherSlot, unknownSession}, 3, try)
 
-	setIfAbsent := labRequest{session: 1, seq: 2, conditional: true}
-	deletion := labRequest{}
-	lab.Sequences([]labRequest{first, setIfAbsent, deletion}, 4, try)
+	setIfAbsent := rigRequest{session: 1, seq: 2, conditional: true}
+	deletion := rigRequest{}
+	rig.Sequences([]rigRequest{first, setIfAbsent, deletion}, 4, try)
 
 	// Every result of executeKeyed must be remembered, even a replayed result or StalePosition.
-	keyed := labRequest{session: 1, seq: 1, keyed: true}
-	sameKey := labRequest{session: 2, seq: 1, keyed: true}
-	early := labRequest{session: 1, seq: 2, early: true}
-	lab.Sequences([]labRequest{keyed, sameKey, early}, 3, try)
+	keyed := rigRequest{session: 1, seq: 1, keyed: true}
+	sameKey := rigRequest{session: 2, seq: 1, keyed: true}
+	early := rigRequest{session: 1, seq: 2, early: true}
+	rig.Sequences([]rigRequest{keyed, sameKey, early}, 3, try)
 
 	// These numbers expose a conversion that loses bits or changes the sign.
-	beyond32Bits := labRequest{session: 1, seq: 1<<32 + 1}
-	beyond63Bits := labRequest{session: 1, seq: 1<<63 + 2}
-	lab.Sequences([]labRequest{first, beyond32Bits, beyond63Bits}, 3, try)
+	beyond32Bits := rigRequest{session: 1, seq: 1<<32 + 1}
+	beyond63Bits := rigRequest{session: 1, seq: 1<<63 + 2}
+	rig.Sequences([]rigRequest{first, beyond32Bits, beyond63Bits}, 3, try)
 }
 
-// labClient is one slot of a session.
-type labClient struct {
+// rigClient is one slot of a session.
+type rigClient struct {
 	session raft.Index
 	slot    int
 }
 
-func labTryRequests(t *lab.Trial, requests []labRequest) {
+func rigTryRequests(t *rig.Trial, requests []rigRequest) {
 	s := New()
 	s.Apply(1, OpenSession())
 	s.Apply(2, OpenSession())
 	t.Given("The store is empty, and has the sessions 1 and 2.")
-	latest := map[labClient]uint64{} // the highest seq so far
+	latest := map[rigClient]uint64{} // the highest seq so far
 	for k, request := range requests {
 		index := raft.Index(3 + k)
 		cmd, text := request.encode()
@@ -71,7 +71,7 @@ func labTryRequests(t *lab.Trial, requests []labRequest) {
 			s.Apply(index, cmd)
 			continue
 		}
-		client := labClient{session: request.session, slot: request.slot}
+		client := rigClient{session: request.session, slot: request.slot}
 		because := request.reason(latest[client])
 		latest[client] = max(latest[client], request.seq)
 
@@ -80,16 +80,16 @@ func labTryRequests(t *lab.Trial, requests []labRequest) {
 
 		result, _ := DecodeResult(index, encoded)
 		value, setAt, _ := s.Get("x")
-		t.See("returns", labResult(result), because)
+		t.See("returns", rigResult(result), because)
 		t.See("x is", fmt.Sprintf("%q, set at %d", value, setAt), because)
 	}
-	t.See("sessions", labSessions(s.sessions),
+	t.See("sessions", rigSessions(s.sessions),
 		"Each slot remembers the number and the result of its latest request, whatever the outcome, "+
 			"and s.sessions.use keeps the sessions in the order of their last use. All replicas must agree on both.")
 }
 
 // reason explains the response to the request, given the highest seq that its client has sent before.
-func (r labRequest) reason(latest uint64) string {
+func (r rigRequest) reason(latest uint64) string {
 	switch {
 	case r.session > 2:
 		return "The session is unknown, so nobody knows whether this request was executed before. " +
@@ -106,7 +106,7 @@ func (r labRequest) reason(latest uint64) string {
 }
 
 // encode returns the request's command, and a description for the student.
-func (r labRequest) encode() (cmd []byte, text string) {
+func (r rigRequest) encode() (cmd []byte, text string) {
 	value := fmt.Sprintf("%d.%d.%d", r.session, r.slot, r.seq)
 	set := Operation{Op: Set, Key: []byte("x"), Value: []byte(value), Conditional: r.conditional}
 	c := Command{Session: r.session, Slot: r.slot, Seq: r.seq, Operations: []Operation{set}}
@@ -131,13 +131,13 @@ func (r labRequest) encode() (cmd []byte, text string) {
 	return cmd, text
 }
 
-func labSessions(all sessions) string {
+func rigSessions(all sessions) string {
 	var texts []string
 	for _, s := range all {
 		text := fmt.Sprint(s.id)
 		for number, last := range s.slots {
 			if last != (slot{}) {
-				text += fmt.Sprintf(" (slot %d: seq %d, result %s)", number, last.seq, labResult(last.result))
+				text += fmt.Sprintf(" (slot %d: seq %d, result %s)", number, last.seq, rigResult(last.result))
 			}
 		}
 		texts = append(texts, text)
@@ -145,7 +145,7 @@ func labSessions(all sessions) string {
 	return strings.Join(texts, ", ")
 }
 
-func labResult(r Result) string {
+func rigResult(r Result) string {
 	names := map[Outcome]string{
 		Done:            "Done",
 		ConditionFailed: "ConditionFailed",

@@ -5,34 +5,34 @@ import (
 	"slices"
 	"strings"
 
-	"dbdb/tests/study/learn/lab"
+	"dbdb/tests/study/learn/rig"
 )
 
 func init() {
-	lab.Register("startReadRound", labStartReadRound)
-	lab.Register("finishReadRound", labFinishReadRound)
+	rig.Register("startReadRound", rigStartReadRound)
+	rig.Register("finishReadRound", rigFinishReadRound)
 }
 
-func labReads(ids []uint64) string {
+func rigReads(ids []uint64) string {
 	word := func(id uint64) string { return fmt.Sprint(id) }
-	return labList(ids, word, func(last, next uint64) bool { return next == last+1 })
+	return rigList(ids, word, func(last, next uint64) bool { return next == last+1 })
 }
 
-// labManyReads returns labMany read IDs that no other read of a case uses.
-func labManyReads() (ids []uint64) {
-	for k := range uint64(labMany) {
+// rigManyReads returns rigMany read IDs that no other read of a case uses.
+func rigManyReads() (ids []uint64) {
+	for k := range uint64(rigMany) {
 		ids = append(ids, 10+k)
 	}
 	return ids
 }
 
-func labRounds(q *readRounds) string {
+func rigRounds(q *readRounds) string {
 	return fmt.Sprintf("round %d, index %d, active %v, reads %s, waiting %s",
-		q.round, q.index, q.active, labReads(q.reads), labReads(q.waiting))
+		q.round, q.index, q.active, rigReads(q.reads), rigReads(q.waiting))
 }
 
-// labSetRounds gives a leader a copy of rounds, because a solution may overwrite the slices.
-func labSetRounds(r *Raft, rounds readRounds) *readRounds {
+// rigSetRounds gives a leader a copy of rounds, because a solution may overwrite the slices.
+func rigSetRounds(r *Raft, rounds readRounds) *readRounds {
 	rounds.waiting = slices.Clone(rounds.waiting)
 	rounds.reads = slices.Clone(rounds.reads)
 	r.leader.reads = rounds
@@ -41,13 +41,13 @@ func labSetRounds(r *Raft, rounds readRounds) *readRounds {
 
 // --- startReadRound ---
 
-func labStartReadRound(c *lab.Cases) {
+func rigStartReadRound(c *rig.Cases) {
 	const noop = 3 // the index of the leader's first own entry
 	try := func(base, commit Index, before readRounds) {
-		c.Try(func(t *lab.Trial) {
-			r := labSetup{log: []Term{1, 2}, base: base}.leader(2)
-			labCommit(r, commit)
-			labTryStartRound(t, r, before)
+		c.Try(func(t *rig.Trial) {
+			r := rigSetup{log: []Term{1, 2}, base: base}.leader(2)
+			rigCommit(r, commit)
+			rigTryStartRound(t, r, before)
 		})
 	}
 	for _, base := range []Index{0, 2} {
@@ -63,12 +63,12 @@ func labStartReadRound(c *lab.Cases) {
 			}
 		}
 	}
-	try(0, noop, readRounds{waiting: labManyReads()})
+	try(0, noop, readRounds{waiting: rigManyReads()})
 }
 
-func labTryStartRound(t *lab.Trial, r *Raft, before readRounds) {
-	q := labSetRounds(r, before)
-	because, starts := labStartRoundReason(r)
+func rigTryStartRound(t *rig.Trial, r *Raft, before readRounds) {
+	q := rigSetRounds(r, before)
+	because, starts := rigStartRoundReason(r)
 	whyRound, whyIndex, whyReads := because, because, because
 	if starts {
 		whyRound = "Each round needs a new number, or a reply from before the read would confirm it."
@@ -76,8 +76,8 @@ func labTryStartRound(t *lab.Trial, r *Raft, before readRounds) {
 			"A lower one misses acknowledged writes, and a higher one may never be committed."
 		whyReads = "All waiting reads move into the round, and none stays behind."
 	}
-	labGiven(t, r)
-	t.Given("It has applied up to %d. r.leader.reads has %s.", r.lastApplied, labRounds(q))
+	rigGiven(t, r)
+	t.Given("It has applied up to %d. r.leader.reads has %s.", r.lastApplied, rigRounds(q))
 
 	var started bool
 	t.Call("startReadRound()", func() { started = r.startReadRound() })
@@ -86,18 +86,18 @@ func labTryStartRound(t *lab.Trial, r *Raft, before readRounds) {
 	t.See("round", q.round, whyRound)
 	t.See("index", q.index, whyIndex)
 	t.See("active", q.active, because)
-	t.See("reads", labReads(q.reads)+", waiting "+labReads(q.waiting), whyReads)
+	t.See("reads", rigReads(q.reads)+", waiting "+rigReads(q.waiting), whyReads)
 	t.See("released reads", r.effects.Reads, "No read may be served before a majority has confirmed the round.")
-	labSee(t, r, nil)
+	rigSee(t, r, nil)
 
 	t.Given("Read 9 arrives.")
 	_ = r.ReadIndex(9)
-	t.See("reads", labReads(q.reads),
+	t.See("reads", rigReads(q.reads),
 		"q.reads and q.waiting must not share an array, or a later read overwrites one of the round.")
 }
 
-// labStartRoundReason explains whether a round must start now.
-func labStartRoundReason(r *Raft) (because string, starts bool) {
+// rigStartRoundReason explains whether a round must start now.
+func rigStartRoundReason(r *Raft) (because string, starts bool) {
 	switch {
 	case len(r.leader.reads.waiting) == 0:
 		because = "No read waits, so there is nothing to confirm."
@@ -116,15 +116,15 @@ func labStartRoundReason(r *Raft) (because string, starts bool) {
 
 // --- finishReadRound ---
 
-func labFinishReadRound(c *lab.Cases) {
+func rigFinishReadRound(c *rig.Cases) {
 	// acked has the ackedRound of each peer.
-	try := func(s labSetup, acked []uint64, before readRounds) {
-		c.Try(func(t *lab.Trial) { labTryFinish(t, s, acked, before) })
+	try := func(s rigSetup, acked []uint64, before readRounds) {
+		c.Try(func(t *rig.Trial) { rigTryFinish(t, s, acked, before) })
 	}
 	active := readRounds{round: 2, index: 2, active: true, reads: []uint64{7, 8}, waiting: []uint64{9}}
 	ended := readRounds{round: 2, index: 2, waiting: []uint64{9}}
 	noRoundYet := readRounds{waiting: []uint64{9}}
-	for _, s := range []labSetup{
+	for _, s := range []rigSetup{
 		{voters: 3},
 		{voters: 5},
 		{voters: 4},
@@ -137,36 +137,36 @@ func labFinishReadRound(c *lab.Cases) {
 		s.log = []Term{1}
 		members := s.members()
 		peers := len(members.Members) - 1
-		lab.Sequences([]uint64{2, 1, 0}, max(peers, 1), func(acked []uint64) {
+		rig.Sequences([]uint64{2, 1, 0}, max(peers, 1), func(acked []uint64) {
 			if len(acked) < peers {
 				return
 			}
 			// Round 2 can be active only after round 1 has ended, and a round ends only when it is confirmed.
-			if labIsConfirmed(members, acked, 1) {
+			if rigIsConfirmed(members, acked, 1) {
 				try(s, acked, active)
 			}
-			if labIsConfirmed(members, acked, 2) {
+			if rigIsConfirmed(members, acked, 2) {
 				try(s, acked, ended)
 			}
 		})
 		try(s, make([]uint64, peers), noRoundYet)
 	}
-	active.reads = labManyReads()
-	try(labSetup{log: []Term{1}}, []uint64{2, 1}, active)
+	active.reads = rigManyReads()
+	try(rigSetup{log: []Term{1}}, []uint64{2, 1}, active)
 }
 
-// labIsConfirmed reports whether a majority has acknowledged a round. The first member is the leader.
-func labIsConfirmed(c Configuration, acked []uint64, round uint64) bool {
+// rigIsConfirmed reports whether a majority has acknowledged a round. The first member is the leader.
+func rigIsConfirmed(c Configuration, acked []uint64, round uint64) bool {
 	return c.majority(func(id NodeID) bool {
 		k := slices.IndexFunc(c.Members, func(m Member) bool { return m.ID == id })
 		return k == 0 || acked[k-1] >= round
 	})
 }
 
-func labTryFinish(t *lab.Trial, s labSetup, acked []uint64, before readRounds) {
+func rigTryFinish(t *rig.Trial, s rigSetup, acked []uint64, before readRounds) {
 	r := s.leader(2)
-	labCommit(r, 3)
-	q := labSetRounds(r, before)
+	rigCommit(r, 3)
+	q := rigSetRounds(r, before)
 	words := []string{"none for itself"}
 	for k, m := range r.leader.receivers {
 		r.leader.peers[m.ID].ackedRound = acked[k]
@@ -182,8 +182,8 @@ func labTryFinish(t *lab.Trial, s labSetup, acked []uint64, before readRounds) {
 	if !q.active {
 		because = over
 	}
-	labGiven(t, r)
-	t.Given("r.leader.reads has %s. ackedRound is %s.", labRounds(q), strings.Join(words, ", "))
+	rigGiven(t, r)
+	t.Given("r.leader.reads has %s. ackedRound is %s.", rigRounds(q), strings.Join(words, ", "))
 	if all.Voters() == 1 && q.active { // Only without other voters can two rounds end in one batch.
 		r.effects.Reads = []ReadState{{ID: 6, Index: 2}}
 		t.Given("r.effects.Reads already has read 6, of the previous round.")
@@ -194,7 +194,7 @@ func labTryFinish(t *lab.Trial, s labSetup, acked []uint64, before readRounds) {
 		t.Call("finishReadRound()", func() { finished = r.finishReadRound() })
 
 		t.See("returns", finished, because)
-		labSeeReleasedReads(t, r.effects.Reads)
+		rigSeeReleasedReads(t, r.effects.Reads)
 		t.See("active", q.active, "The round stays active exactly until it is confirmed. No other can start before.")
 		t.See("round", fmt.Sprint(q.round, ", waiting ", q.waiting),
 			"The round's number and the waiting reads belong to startReadRound.")
@@ -202,11 +202,11 @@ func labTryFinish(t *lab.Trial, s labSetup, acked []uint64, before readRounds) {
 			because = over
 		}
 	}
-	labSee(t, r, nil)
+	rigSee(t, r, nil)
 }
 
-func labSeeReleasedReads(t *lab.Trial, reads []ReadState) {
-	const roundIndex, commitIndex = 2, 3 // in every case of labTryFinish that releases reads
+func rigSeeReleasedReads(t *rig.Trial, reads []ReadState) {
+	const roundIndex, commitIndex = 2, 3 // in every case of rigTryFinish that releases reads
 	var ids []uint64
 	var indexes []Index
 	areInRange := true
@@ -218,7 +218,7 @@ func labSeeReleasedReads(t *lab.Trial, reads []ReadState) {
 		}
 	}
 	slices.Sort(ids)
-	t.See("released reads", labReads(ids),
+	t.See("released reads", rigReads(ids),
 		"Append each read of the round exactly once, when the round ends. "+
 			"The waiting reads arrived after it began, so its replies prove nothing for them.")
 	t.Allow("at indexes", slices.Compact(indexes), areInRange,

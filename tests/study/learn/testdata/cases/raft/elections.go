@@ -4,75 +4,75 @@ import (
 	"fmt"
 	"slices"
 
-	"dbdb/tests/study/learn/lab"
+	"dbdb/tests/study/learn/rig"
 )
 
 func init() {
-	lab.Register("observeTerm", labObserveTerm)
-	lab.Register("startElection", labStartElection)
-	lab.Register("vote", labVote)
-	lab.Register("isUpToDate", labIsUpToDate)
-	lab.Register("countVote", labCountVote)
+	rig.Register("observeTerm", rigObserveTerm)
+	rig.Register("startElection", rigStartElection)
+	rig.Register("vote", rigVote)
+	rig.Register("isUpToDate", rigIsUpToDate)
+	rig.Register("countVote", rigCountVote)
 }
 
 // These functions each start a server of term 3.
 
-func labFollowerThatVoted() *Raft   { return labSetup{log: []Term{1}, term: 3, vote: "n2"}.follower() }
-func labFollowerWithoutVote() *Raft { return labSetup{log: []Term{1}, term: 3}.follower() }
-func labCandidate() *Raft           { return labSetup{log: []Term{1}, term: 2}.candidate() }
-func labLeader() *Raft              { return labSetup{log: []Term{1, 2}, commit: 2}.leader(0) }
+func rigFollowerThatVoted() *Raft   { return rigSetup{log: []Term{1}, term: 3, vote: "n2"}.follower() }
+func rigFollowerWithoutVote() *Raft { return rigSetup{log: []Term{1}, term: 3}.follower() }
+func rigCandidate() *Raft           { return rigSetup{log: []Term{1}, term: 2}.candidate() }
+func rigLeader() *Raft              { return rigSetup{log: []Term{1, 2}, commit: 2}.leader(0) }
 
-func labFollowerWithLeader() *Raft {
-	r := labSetup{log: []Term{1, 3}, vote: "n2", commit: 2}.follower()
+func rigFollowerWithLeader() *Raft {
+	r := rigSetup{log: []Term{1, 3}, vote: "n2", commit: 2}.follower()
 	r.becomeFollower("n2")
 	return r
 }
 
-func labPreCandidate() *Raft {
-	r := labFollowerWithoutVote()
+func rigPreCandidate() *Raft {
+	r := rigFollowerWithoutVote()
 	r.becomePreCandidate()
 	return r
 }
 
 // --- observeTerm ---
 
-func labObserveTerm(c *lab.Cases) {
+func rigObserveTerm(c *rig.Cases) {
 	servers := []func() *Raft{
-		labFollowerThatVoted,
-		labFollowerWithoutVote,
-		labCandidate,
-		labLeader,
-		labFollowerWithLeader,
-		labPreCandidate,
+		rigFollowerThatVoted,
+		rigFollowerWithoutVote,
+		rigCandidate,
+		rigLeader,
+		rigFollowerWithLeader,
+		rigPreCandidate,
 	}
 	for _, start := range servers {
 		for _, term := range []Term{4, 3, 2, 7, 0, 1<<32 + 1} {
-			c.Try(func(t *lab.Trial) {
+			c.Try(func(t *rig.Trial) {
 				r := start()
-				why := labObserveTermReasons(r, term)
-				labGiven(t, r)
+				why := rigObserveTermReasons(r, term)
+				rigGiven(t, r)
 
 				step := fmt.Sprintf("A message of term %d arrives: observeTerm(%[1]d).", term)
 				t.Call(step, func() { r.observeTerm(term) })
 
-				labSee(t, r, why)
+				rigSee(t, r, why)
 			})
 		}
 	}
 }
 
-func labObserveTermReasons(r *Raft, term Term) labReasons {
+func rigObserveTermReasons(r *Raft, term Term) rigReasons {
 	if term <= r.currentTerm {
 		const stays = "Only a term greater than currentTerm changes anything. " +
 			"Otherwise a server could vote twice in a term, or a leader would step down on its own replies."
-		return labReasons{
+		return rigReasons{
 			"currentTerm":  "currentTerm never decreases, and only a greater term changes it.",
 			"votedFor":     stays,
 			"role":         stays,
 			"known leader": stays,
 		}
 	}
-	why := labReasons{
+	why := rigReasons{
 		"currentTerm": "All Servers 2: set currentTerm to the term of the message, however far ahead it is.",
 		"votedFor": "votedFor is the vote of the current term. " +
 			"A new term begins without one, or this server could not vote in it.",
@@ -85,15 +85,15 @@ func labObserveTermReasons(r *Raft, term Term) labReasons {
 			"Otherwise a candidate that cannot win would keep delaying one that can.",
 	}
 	if r.state == Leader {
-		why["election timer"] = labIgnore // The timer did not run, so any value will do.
+		why["election timer"] = rigIgnore // The timer did not run, so any value will do.
 	}
 	return why
 }
 
 // --- startElection ---
 
-func labStartElection(c *lab.Cases) {
-	why := labReasons{
+func rigStartElection(c *rig.Cases) {
+	why := rigReasons{
 		"currentTerm": "Candidates 1: each election has a term of its own, one greater than the last.",
 		"votedFor": "Candidates 1: a candidate always votes for itself. " +
 			"Its term is new, so an earlier vote does not matter, and it must have none left for a rival.",
@@ -104,19 +104,19 @@ func labStartElection(c *lab.Cases) {
 		"role": "The caller has made this server a candidate. " +
 			"It counts the server's own vote once that vote is on disk, and only countVote makes a leader.",
 	}
-	for _, s := range []labSetup{
+	for _, s := range []rigSetup{
 		{log: []Term{1}},
 		{log: []Term{1}, term: 3, vote: "n2"},
 		{log: []Term{1, 2}, term: 5, vote: "n1", commit: 2},
 		{log: []Term{1}, voters: 1},
 	} {
-		c.Try(func(t *lab.Trial) {
+		c.Try(func(t *rig.Trial) {
 			r := s.follower()
-			labGiven(t, r)
+			rigGiven(t, r)
 
 			t.Call("It becomes a candidate: startElection().", func() { r.becomeCandidate(false) })
 
-			labSee(t, r, why)
+			rigSee(t, r, why)
 			t.See("RequestVote RPCs", len(r.effects.Send)+len(r.effects.SendAfter),
 				"The caller sends the requests, once the vote is on disk.")
 		})
@@ -125,21 +125,21 @@ func labStartElection(c *lab.Cases) {
 
 // --- vote and isUpToDate ---
 
-// labVoteRequests calls f with each request that a candidate of a term can send to the voter s.
-func labVoteRequests(s labSetup, term Term, f func(RequestVoteArgs)) {
+// rigVoteRequests calls f with each request that a candidate of a term can send to the voter s.
+func rigVoteRequests(s rigSetup, term Term, f func(RequestVoteArgs)) {
 	var sent []RequestVoteArgs
-	for _, log := range labLogs(4) {
-		a := RequestVoteArgs{Term: term, CandidateID: "n2", LastLogIndex: Index(len(log)), LastLogTerm: labLast(log)}
-		if a.LastLogTerm < term && labCanCoexist(s, labSetup{log: log}) && !slices.Contains(sent, a) {
+	for _, log := range rigLogs(4) {
+		a := RequestVoteArgs{Term: term, CandidateID: "n2", LastLogIndex: Index(len(log)), LastLogTerm: rigLast(log)}
+		if a.LastLogTerm < term && rigCanCoexist(s, rigSetup{log: log}) && !slices.Contains(sent, a) {
 			sent = append(sent, a)
 			f(a)
 		}
 	}
 }
 
-// labLargeVoteRequests calls f with voters and candidates whose last indexes and terms come from labLarge.
-func labLargeVoteRequests(f func(start func() *Raft, a RequestVoteArgs)) {
-	lab.Sequences(labLarge, 4, func(n []uint64) {
+// rigLargeVoteRequests calls f with voters and candidates whose last indexes and terms come from rigLarge.
+func rigLargeVoteRequests(f func(start func() *Raft, a RequestVoteArgs)) {
+	rig.Sequences(rigLarge, 4, func(n []uint64) {
 		if len(n) < 4 {
 			return
 		}
@@ -155,13 +155,13 @@ func labLargeVoteRequests(f func(start func() *Raft, a RequestVoteArgs)) {
 			LastLogIndex: candidateIndex,
 			LastLogTerm:  candidateTerm,
 		}
-		voter := func() *Raft { return labEndingAt(voterIndex, voterTerm, a.Term) }
+		voter := func() *Raft { return rigEndingAt(voterIndex, voterTerm, a.Term) }
 		f(voter, a)
 	})
 }
 
-// labCompareLogs explains whether the candidate's log is at least as up-to-date as the voter's.
-func labCompareLogs(r *Raft, a RequestVoteArgs) string {
+// rigCompareLogs explains whether the candidate's log is at least as up-to-date as the voter's.
+func rigCompareLogs(r *Raft, a RequestVoteArgs) string {
 	switch {
 	case a.LastLogTerm > r.log.lastTerm():
 		return "The candidate's last entry has a later term, so its log is more up-to-date, " +
@@ -178,35 +178,35 @@ func labCompareLogs(r *Raft, a RequestVoteArgs) string {
 		`"At least as up-to-date" includes equal logs, or servers with the same log could elect no leader (§5.4.1).`
 }
 
-func labVote(c *lab.Cases) {
+func rigVote(c *rig.Cases) {
 	try := func(start func() *Raft, a RequestVoteArgs) {
-		c.Try(func(t *lab.Trial) { labTryVote(t, start, a) })
+		c.Try(func(t *rig.Trial) { rigTryVote(t, start, a) })
 	}
 	const currentTerm = 4
-	labServers(3, func(s labSetup) {
+	rigServers(3, func(s rigSetup) {
 		s.term = currentTerm
 		for _, vote := range []NodeID{nobody, "n3", "n2", "n1"} {
 			s.vote = vote
-			labVoteRequests(s, currentTerm, func(a RequestVoteArgs) {
+			rigVoteRequests(s, currentTerm, func(a RequestVoteArgs) {
 				// If n2 has the vote already, then its log was good enough.
 				if vote != "n2" || s.follower().isUpToDate(a) {
 					try(s.follower, a)
 				}
 			})
-			labVoteRequests(s, currentTerm-1, func(a RequestVoteArgs) { try(s.follower, a) })
+			rigVoteRequests(s, currentTerm-1, func(a RequestVoteArgs) { try(s.follower, a) })
 		}
 	})
-	for _, start := range []func() *Raft{labCandidate, labLeader} {
-		labVoteRequests(labSetup{log: []Term{1}}, 3, func(a RequestVoteArgs) { try(start, a) })
+	for _, start := range []func() *Raft{rigCandidate, rigLeader} {
+		rigVoteRequests(rigSetup{log: []Term{1}}, 3, func(a RequestVoteArgs) { try(start, a) })
 	}
-	labLargeVoteRequests(try)
+	rigLargeVoteRequests(try)
 }
 
-func labTryVote(t *lab.Trial, start func() *Raft, a RequestVoteArgs) {
+func rigTryVote(t *rig.Trial, start func() *Raft, a RequestVoteArgs) {
 	shouldGrant := start().vote(a) // Outside t.Call, the reference runs.
 	r := start()
-	because, why := labVoteReasons(r, a, shouldGrant)
-	labGiven(t, r)
+	because, why := rigVoteReasons(r, a, shouldGrant)
+	rigGiven(t, r)
 
 	var granted bool
 	step := fmt.Sprintf("n2 asks for its vote: Term %d, LastLogIndex %d, LastLogTerm %d.",
@@ -214,11 +214,11 @@ func labTryVote(t *lab.Trial, start func() *Raft, a RequestVoteArgs) {
 	t.Call(step, func() { granted = r.vote(a) })
 
 	t.See("returns", granted, because)
-	labSee(t, r, why)
+	rigSee(t, r, why)
 }
 
-// labVoteReasons explains the decision, and the server's state after the request.
-func labVoteReasons(r *Raft, a RequestVoteArgs, shouldGrant bool) (decision string, why labReasons) {
+// rigVoteReasons explains the decision, and the server's state after the request.
+func rigVoteReasons(r *Raft, a RequestVoteArgs, shouldGrant bool) (decision string, why rigReasons) {
 	switch {
 	case a.Term < r.currentTerm:
 		decision = "RequestVote 1: reply false if term < currentTerm. That election is over."
@@ -228,16 +228,16 @@ func labVoteReasons(r *Raft, a RequestVoteArgs, shouldGrant bool) (decision stri
 		decision = `RequestVote 2 says "null or candidateId": ` +
 			"the first reply may have been lost, so the same candidate gets the vote again."
 	default:
-		decision = labCompareLogs(r, a)
+		decision = rigCompareLogs(r, a)
 	}
 	if shouldGrant {
-		return decision, labReasons{
+		return decision, rigReasons{
 			"votedFor": "Record a granted vote in votedFor, or the server will vote again in this term.",
 			"election timer": "Followers 2: granting a vote resets the election timer, " +
 				"which gives the candidate time to win.",
 		}
 	}
-	return decision, labReasons{
+	return decision, rigReasons{
 		"votedFor": "A refusal leaves votedFor as it is. " +
 			"A vote cannot be taken back within its term, and a refused candidate must not use it up.",
 		"election timer": "A refusal does not reset the election timer. " +
@@ -245,12 +245,12 @@ func labVoteReasons(r *Raft, a RequestVoteArgs, shouldGrant bool) (decision stri
 	}
 }
 
-func labIsUpToDate(c *lab.Cases) {
+func rigIsUpToDate(c *rig.Cases) {
 	try := func(start func() *Raft, a RequestVoteArgs) {
-		c.Try(func(t *lab.Trial) {
+		c.Try(func(t *rig.Trial) {
 			r := start()
-			because := labCompareLogs(r, a)
-			labGiven(t, r)
+			because := rigCompareLogs(r, a)
+			rigGiven(t, r)
 
 			var isUpToDate bool
 			step := fmt.Sprintf("A candidate of term %d has LastLogIndex %d, LastLogTerm %d.",
@@ -258,25 +258,25 @@ func labIsUpToDate(c *lab.Cases) {
 			t.Call(step, func() { isUpToDate = r.isUpToDate(a) })
 
 			t.See("returns", isUpToDate, because)
-			labSee(t, r, nil)
+			rigSee(t, r, nil)
 		})
 	}
 	const candidateTerm = 4
-	tryVoter := func(s labSetup) {
+	tryVoter := func(s rigSetup) {
 		for _, term := range []Term{candidateTerm, candidateTerm - 1} {
 			s.term = term
-			labVoteRequests(s, candidateTerm, func(a RequestVoteArgs) { try(s.follower, a) })
+			rigVoteRequests(s, candidateTerm, func(a RequestVoteArgs) { try(s.follower, a) })
 		}
 	}
-	labServers(4, tryVoter)
-	tryVoter(labSetup{}) // Its log is empty.
-	labLargeVoteRequests(try)
+	rigServers(4, tryVoter)
+	tryVoter(rigSetup{}) // Its log is empty.
+	rigLargeVoteRequests(try)
 }
 
 // --- countVote ---
 
-func labCountVote(c *lab.Cases) {
-	for _, s := range []labSetup{
+func rigCountVote(c *rig.Cases) {
+	for _, s := range []rigSetup{
 		{voters: 3},
 		{voters: 5},
 		{voters: 4},
@@ -287,31 +287,31 @@ func labCountVote(c *lab.Cases) {
 		{voters: 3, outside: true},
 	} {
 		s.log = []Term{1}
-		lab.Sequences([]NodeID{"n2", "n3", "n4"}, 3, func(others []NodeID) {
-			c.Try(func(t *lab.Trial) { labTryCountVotes(t, s.candidate(), others) })
+		rig.Sequences([]NodeID{"n2", "n3", "n4"}, 3, func(others []NodeID) {
+			c.Try(func(t *rig.Trial) { rigTryCountVotes(t, s.candidate(), others) })
 		})
 	}
 
-	largest := labSetup{log: []Term{1}, voters: MaxMembers}
+	largest := rigSetup{log: []Term{1}, voters: MaxMembers}
 	var others []NodeID
 	for _, m := range largest.members().Members[1:] {
 		others = append(others, m.ID)
 	}
-	c.Try(func(t *lab.Trial) { labTryCountVotes(t, largest.candidate(), others) })
+	c.Try(func(t *rig.Trial) { rigTryCountVotes(t, largest.candidate(), others) })
 
-	c.Try(func(t *lab.Trial) {
-		r := labSetup{log: []Term{1}}.follower()
+	c.Try(func(t *rig.Trial) {
+		r := rigSetup{log: []Term{1}}.follower()
 		r.state = PreCandidate
 		r.candidate = &candidateState{votes: map[NodeID]bool{}}
-		labTryCountVotes(t, r, []NodeID{"n2"})
+		rigTryCountVotes(t, r, []NodeID{"n2"})
 	})
 }
 
-// labTryCountVotes delivers the candidate's own vote and then the votes of others, until the election is over.
-func labTryCountVotes(t *lab.Trial, r *Raft, others []NodeID) {
+// rigTryCountVotes delivers the candidate's own vote and then the votes of others, until the election is over.
+func rigTryCountVotes(t *rig.Trial, r *Raft, others []NodeID) {
 	role := r.state
 	all := r.Configuration()
-	labGiven(t, r)
+	rigGiven(t, r)
 	for _, from := range append([]NodeID{"n1"}, others...) {
 		isOver := r.state != role
 		canArrive := from == "n1" || all.IsVoter(from)
@@ -332,8 +332,8 @@ func labTryCountVotes(t *lab.Trial, r *Raft, others []NodeID) {
 		t.Call(step, func() { r.countVote(from) })
 
 		t.See("role", r.state, because)
-		labSee(t, r, labReasons{
-			"role":  labIgnore,
+		rigSee(t, r, rigReasons{
+			"role":  rigIgnore,
 			"votes": "Record each vote in r.candidate.votes, so that the next call knows of it.",
 			"log":   "Call r.won() once, and leave the rest to it.",
 		})

@@ -1,6 +1,6 @@
 package raft
 
-// The judge compiles the files of this folder into package raft. Their identifiers begin with "lab", to avoid
+// The judge compiles the files of this folder into package raft. Their identifiers begin with "rig", to avoid
 // collisions with a student's helpers.
 
 import (
@@ -9,11 +9,11 @@ import (
 	"slices"
 	"strings"
 
-	"dbdb/tests/study/learn/lab"
+	"dbdb/tests/study/learn/rig"
 )
 
-// labSetup describes n1 at the start of a case.
-type labSetup struct {
+// rigSetup describes n1 at the start of a case.
+type rigSetup struct {
 	log      []Term  // the term of each entry, from index 1 on
 	term     Term    // currentTerm; the default is the term of the last entry
 	vote     NodeID  // votedFor
@@ -29,13 +29,13 @@ type labSetup struct {
 	change func(*Configuration) // what each of changes does; by default, it adds a learner
 }
 
-type labRand struct{}
+type rigRand struct{}
 
-func (labRand) IntN(int) int { return 0 }
+func (rigRand) IntN(int) int { return 0 }
 
-func labID(n int) NodeID { return NodeID(fmt.Sprint("n", n)) }
+func rigID(n int) NodeID { return NodeID(fmt.Sprint("n", n)) }
 
-func (s labSetup) members() (c Configuration) {
+func (s rigSetup) members() (c Configuration) {
 	first := 1
 	if s.outside {
 		c.Members = []Member{{ID: "n1", Role: Learner}}
@@ -43,7 +43,7 @@ func (s labSetup) members() (c Configuration) {
 	}
 	voters := cmp.Or(s.voters, 3)
 	for k := range voters + s.learners {
-		m := Member{ID: labID(first + k)}
+		m := Member{ID: rigID(first + k)}
 		if k < voters {
 			m.Role = Voter
 		}
@@ -53,20 +53,20 @@ func (s labSetup) members() (c Configuration) {
 }
 
 // entries returns a log with these terms. Entries with the same index and term are identical.
-func (s labSetup) entries(terms []Term) (entries []Entry) {
+func (s rigSetup) entries(terms []Term) (entries []Entry) {
 	c := s.members()
 	for k, term := range terms {
 		e := Entry{Index: Index(k + 1), Term: term, Kind: EntryCommand, Data: []byte{byte(k), byte(term)}}
 		switch {
 		case k == 0:
 			e.Kind, e.Data = EntryConfiguration, c.Encode()
-		case labIsNoop(terms, e.Index):
+		case rigIsNoop(terms, e.Index):
 			e.Kind, e.Data = EntryNoop, nil
 		case slices.Contains(s.changes, e.Index):
 			if s.change != nil {
 				s.change(&c)
 			} else {
-				c = c.with(Member{ID: labID(len(c.Members) + 1)})
+				c = c.with(Member{ID: rigID(len(c.Members) + 1)})
 			}
 			e.Kind, e.Data = EntryConfiguration, c.Encode()
 		}
@@ -75,7 +75,7 @@ func (s labSetup) entries(terms []Term) (entries []Entry) {
 	return entries
 }
 
-func labSnapshot(entries []Entry) (s Snapshot) {
+func rigSnapshot(entries []Entry) (s Snapshot) {
 	for _, e := range entries {
 		s.Index, s.Term = e.Index, e.Term
 		if e.Kind == EntryConfiguration {
@@ -86,47 +86,47 @@ func labSnapshot(entries []Entry) (s Snapshot) {
 	return s
 }
 
-// labElapsed is the value of electionElapsed when a case begins.
-const labElapsed = 7
+// rigElapsed is the value of electionElapsed when a case begins.
+const rigElapsed = 7
 
 // follower starts the server. It has applied nothing after its snapshot.
-func (s labSetup) follower() *Raft {
+func (s rigSetup) follower() *Raft {
 	entries := s.entries(s.log)
 	disk := Restored{
-		Term:     max(s.term, labLast(s.log)),
+		Term:     max(s.term, rigLast(s.log)),
 		VotedFor: s.vote,
-		Snapshot: labSnapshot(entries[:s.base+s.trailing]),
+		Snapshot: rigSnapshot(entries[:s.base+s.trailing]),
 		Entries:  entries[s.base:],
 	}
 	if s.trailing > 0 { // The first entry on disk becomes the base.
 		disk.Entries = entries[s.base-1:]
 	}
-	r := New(Config{ID: "n1", Rand: labRand{}, NoPreVote: true, TrailingBytes: -1}, disk)
+	r := New(Config{ID: "n1", Rand: rigRand{}, NoPreVote: true, TrailingBytes: -1}, disk)
 	r.setCommitIndex(max(s.commit, r.snapshot.Index))
-	r.electionElapsed = labElapsed
+	r.electionElapsed = rigElapsed
 	return r
 }
 
 // candidate returns a candidate that has not counted its own vote yet.
-func (s labSetup) candidate() *Raft {
+func (s rigSetup) candidate() *Raft {
 	r := s.follower()
 	r.becomeCandidate(false)
 	r.takeSave()
 	r.effects = Effects{}
 	r.disk.durableTerm = r.currentTerm
-	r.electionElapsed = labElapsed
+	r.electionElapsed = rigElapsed
 	return r
 }
 
 // leader returns the leader of the next term. Its log ends with its no-op and some commands, and is durable.
-func (s labSetup) leader(commands int) *Raft {
+func (s rigSetup) leader(commands int) *Raft {
 	r := s.candidate()
 	r.becomeLeader()
 	for k := range commands {
 		if s.leaving && k == commands-1 {
 			c := r.Configuration()
 			lastMember := c.Members[len(c.Members)-1]
-			labPropose(r, c.without(lastMember.ID))
+			rigPropose(r, c.without(lastMember.ID))
 		} else {
 			r.appendAsLeader(EntryCommand, []byte("x=1"))
 		}
@@ -137,21 +137,21 @@ func (s labSetup) leader(commands int) *Raft {
 	return r
 }
 
-// labLarge are terms and indexes beyond those of the small logs. They expose comparisons that pack
+// rigLarge are terms and indexes beyond those of the small logs. They expose comparisons that pack
 // two numbers into one, or that lose bits in a conversion.
-var labLarge = []uint64{2, 5000, 1<<32 + 1, 1 << 60, 1<<60 + 1}
+var rigLarge = []uint64{2, 5000, 1<<32 + 1, 1 << 60, 1<<60 + 1}
 
-// labEndingAt returns a follower whose log ends with this entry, which a snapshot covers.
-func labEndingAt(index Index, term, currentTerm Term) *Raft {
-	s := Snapshot{Index: index, Term: term, Configuration: labSetup{}.members(), ConfigurationIndex: 1}
-	r := New(Config{ID: "n1", Rand: labRand{}, NoPreVote: true}, Restored{Term: currentTerm, Snapshot: s})
-	r.electionElapsed = labElapsed
+// rigEndingAt returns a follower whose log ends with this entry, which a snapshot covers.
+func rigEndingAt(index Index, term, currentTerm Term) *Raft {
+	s := Snapshot{Index: index, Term: term, Configuration: rigSetup{}.members(), ConfigurationIndex: 1}
+	r := New(Config{ID: "n1", Rand: rigRand{}, NoPreVote: true}, Restored{Term: currentTerm, Snapshot: s})
+	r.electionElapsed = rigElapsed
 	return r
 }
 
-// labCommit sets a leader's commitIndex. If the entry is of the leader's term, the followers acknowledge it first. An
+// rigCommit sets a leader's commitIndex. If the entry is of the leader's term, the followers acknowledge it first. An
 // older entry counts as committed before the election.
-func labCommit(r *Raft, index Index) {
+func rigCommit(r *Raft, index Index) {
 	if r.log.term(index) == r.currentTerm {
 		for _, p := range r.leader.peers {
 			r.matched(p, index)
@@ -160,21 +160,21 @@ func labCommit(r *Raft, index Index) {
 	r.setCommitIndex(index)
 }
 
-// labPropose makes a leader append a configuration. The leader first commits its log, as a change requires.
-func labPropose(r *Raft, c Configuration) {
-	labCommit(r, r.log.lastIndex())
+// rigPropose makes a leader append a configuration. The leader first commits its log, as a change requires.
+func rigPropose(r *Raft, c Configuration) {
+	rigCommit(r, r.log.lastIndex())
 	r.appendConfiguration(c)
 }
 
-// labRequest describes an AppendEntries of n2, which carries the entries after prev, up to last.
-type labRequest struct {
+// rigRequest describes an AppendEntries of n2, which carries the entries after prev, up to last.
+type rigRequest struct {
 	term       Term
 	log        []Entry // the sender's whole log
 	prev, last Index
 	commit     Index
 }
 
-func (q labRequest) args() AppendEntriesArgs {
+func (q rigRequest) args() AppendEntriesArgs {
 	a := AppendEntriesArgs{
 		Term:         q.term,
 		LeaderID:     "n2",
@@ -188,13 +188,13 @@ func (q labRequest) args() AppendEntriesArgs {
 	return a
 }
 
-func labRequestText(a AppendEntriesArgs) string {
+func rigRequestText(a AppendEntriesArgs) string {
 	return fmt.Sprintf("PrevLogIndex %d, PrevLogTerm %d, Entries %s, LeaderCommit %d",
-		a.PrevLogIndex, a.PrevLogTerm, labEntries(a.Entries), a.LeaderCommit)
+		a.PrevLogIndex, a.PrevLogTerm, rigEntries(a.Entries), a.LeaderCommit)
 }
 
-// labList formats a list, and abbreviates a long run of consecutive items to its ends.
-func labList[T Entry | uint64](items []T, word func(T) string, follows func(last, next T) bool) string {
+// rigList formats a list, and abbreviates a long run of consecutive items to its ends.
+func rigList[T Entry | uint64](items []T, word func(T) string, follows func(last, next T) bool) string {
 	const longestRun = 8
 	var words []string
 	for len(items) > 0 {
@@ -214,41 +214,41 @@ func labList[T Entry | uint64](items []T, word func(T) string, follows func(last
 	return "[" + strings.Join(words, " ") + "]"
 }
 
-func labEntries(entries []Entry) string {
+func rigEntries(entries []Entry) string {
 	isChange := func(e Entry) bool { return e.Kind == EntryConfiguration && e.Index > 1 }
-	word := func(e Entry) string { return e.String() + labIf(isChange(e), "(configuration)", "") }
-	return labList(entries, word, func(last, next Entry) bool {
+	word := func(e Entry) string { return e.String() + rigIf(isChange(e), "(configuration)", "") }
+	return rigList(entries, word, func(last, next Entry) bool {
 		return next.Index == last.Index+1 && next.Term == last.Term && !isChange(last) && !isChange(next)
 	})
 }
 
-func labLog(r *Raft) string {
+func rigLog(r *Raft) string {
 	if r.log.base > 0 {
-		return fmt.Sprintf("%s after a snapshot through %d@%d", labEntries(r.log.entries), r.log.base, r.log.baseTerm)
+		return fmt.Sprintf("%s after a snapshot through %d@%d", rigEntries(r.log.entries), r.log.base, r.log.baseTerm)
 	}
-	return labEntries(r.log.entries)
+	return rigEntries(r.log.entries)
 }
 
-func labName(id NodeID) string { return cmp.Or(string(id), "nobody") }
+func rigName(id NodeID) string { return cmp.Or(string(id), "nobody") }
 
-func labMembers(c Configuration) string {
+func rigMembers(c Configuration) string {
 	var names []string
 	for _, m := range c.Members {
-		names = append(names, string(m.ID)+labIf(m.Role == Voter, "", " (no voter)"))
+		names = append(names, string(m.ID)+rigIf(m.Role == Voter, "", " (no voter)"))
 	}
 	return strings.Join(names, ", ")
 }
 
-func labConfigurations(r *Raft) string {
+func rigConfigurations(r *Raft) string {
 	var all []string
 	for _, c := range r.configurations {
-		version := labIf(c.Version > 0, fmt.Sprintf(" of version %d", c.Version), "")
-		all = append(all, fmt.Sprintf("at %d {%s}%s", c.index, labMembers(c.Configuration), version))
+		version := rigIf(c.Version > 0, fmt.Sprintf(" of version %d", c.Version), "")
+		all = append(all, fmt.Sprintf("at %d {%s}%s", c.index, rigMembers(c.Configuration), version))
 	}
 	return strings.Join(all, ", ")
 }
 
-func labVotes(r *Raft) (ids []NodeID) {
+func rigVotes(r *Raft) (ids []NodeID) {
 	for _, m := range r.Configuration().Members {
 		if r.candidate != nil && r.candidate.votes[m.ID] && m.Role == Voter {
 			ids = append(ids, m.ID)
@@ -257,17 +257,17 @@ func labVotes(r *Raft) (ids []NodeID) {
 	return ids
 }
 
-func labIf(condition bool, yes, no string) string {
+func rigIf(condition bool, yes, no string) string {
 	if condition {
 		return yes
 	}
 	return no
 }
 
-// labGiven describes the server, and explains any concepts from later chapters.
-func labGiven(t *lab.Trial, r *Raft) {
+// rigGiven describes the server, and explains any concepts from later chapters.
+func rigGiven(t *rig.Trial, r *Raft) {
 	t.Given("n1 is a %v with currentTerm %d, votedFor %s, commitIndex %d and the log %s.",
-		r.state, r.currentTerm, labName(r.votedFor), r.commitIndex, labLog(r))
+		r.state, r.currentTerm, rigName(r.votedFor), r.commitIndex, rigLog(r))
 	if r.log.base > 0 {
 		t.Given("A snapshot (§7) has replaced the entries up to %d: r.log.base is %[1]d, and len(r.log.entries) is %d.",
 			r.log.base, len(r.log.entries))
@@ -277,15 +277,15 @@ func labGiven(t *lab.Trial, r *Raft) {
 			r.snapshot.Index)
 	}
 	if c := r.Configuration(); len(c.Members) != 3 || c.Voters() != 3 {
-		t.Given("The members are %s.", cmp.Or(labMembers(c), "unknown"))
+		t.Given("The members are %s.", cmp.Or(rigMembers(c), "unknown"))
 	}
-	if id := labLeaving(r); id != nobody {
+	if id := rigLeaving(r); id != nobody {
 		t.Given("Its last entry removes %s, which stays in r.leader.peers until that entry is committed.", id)
 	}
 }
 
-// labLeaving returns the peer whose removal is pending, if any. The leader still replicates to it.
-func labLeaving(r *Raft) NodeID {
+// rigLeaving returns the peer whose removal is pending, if any. The leader still replicates to it.
+func rigLeaving(r *Raft) NodeID {
 	if r.leader == nil {
 		return nobody
 	}
@@ -297,14 +297,14 @@ func labLeaving(r *Raft) NodeID {
 	return nobody
 }
 
-// labReasons says, for each part of the state that labSee names, why it must be as in the reference.
-type labReasons map[string]string
+// rigReasons says, for each part of the state that rigSee names, why it must be as in the reference.
+type rigReasons map[string]string
 
-// labIgnore is the reason for a part of the state that labSee must not compare.
-const labIgnore = "-"
+// rigIgnore is the reason for a part of the state that rigSee must not compare.
+const rigIgnore = "-"
 
-// labDefaultReasons apply where a case gives no reason of its own.
-var labDefaultReasons = labReasons{
+// rigDefaultReasons apply where a case gives no reason of its own.
+var rigDefaultReasons = rigReasons{
 	"election timer": "Reset the election timer only where Figure 2 says so. " +
 		"Each needless reset can delay an election.",
 	"lastApplied": "The caller applies committed entries. " +
@@ -315,39 +315,39 @@ var labDefaultReasons = labReasons{
 		"and commitIndex only with r.setCommitIndex. They also update what depends on it.",
 }
 
-// labSee observes the server's state. It names a field of a later chapter only if why has a reason for the field.
-func labSee(t *lab.Trial, r *Raft, why labReasons) {
+// rigSee observes the server's state. It names a field of a later chapter only if why has a reason for the field.
+func rigSee(t *rig.Trial, r *Raft, why rigReasons) {
 	const mustNotChange = "This function must not change that: other rules depend on it."
 	see := func(name string, value any) {
-		if why[name] != labIgnore {
-			t.See(name, value, cmp.Or(why[name], labDefaultReasons[name], mustNotChange))
+		if why[name] != rigIgnore {
+			t.See(name, value, cmp.Or(why[name], rigDefaultReasons[name], mustNotChange))
 		}
 	}
 	see("currentTerm", r.currentTerm)
-	see("votedFor", labName(r.votedFor))
+	see("votedFor", rigName(r.votedFor))
 	see("role", r.state)
-	see("known leader", labName(r.leaderID))
-	see("votes", labVotes(r))
-	see("election timer", labIf(r.electionElapsed == 0, "reset", "keeps running"))
-	see("log", labLog(r))
+	see("known leader", rigName(r.leaderID))
+	see("votes", rigVotes(r))
+	see("election timer", rigIf(r.electionElapsed == 0, "reset", "keeps running"))
+	see("log", rigLog(r))
 	see("commitIndex", r.commitIndex)
 	see("lastApplied", r.lastApplied)
 	if why["durableIndex"] != "" {
 		see("durableIndex", r.disk.durableIndex)
 	}
 	if why["configurations"] != "" {
-		see("configurations", labConfigurations(r))
+		see("configurations", rigConfigurations(r))
 	}
 	if why["deleted entries"] != "" {
 		from := r.log.truncateFrom
-		see("deleted entries", labIf(from == 0, "none", fmt.Sprintf("from index %d on", from)))
+		see("deleted entries", rigIf(from == 0, "none", fmt.Sprintf("from index %d on", from)))
 	}
-	see("r.candidate and r.leader", labIf(labFitsRole(r), "fit the role", "do not fit the role"))
-	see("bookkeeping", labIf(labIsConsistent(r), "is up to date", "is out of date"))
+	see("r.candidate and r.leader", rigIf(rigFitsRole(r), "fit the role", "do not fit the role"))
+	see("bookkeeping", rigIf(rigIsConsistent(r), "is up to date", "is out of date"))
 }
 
-// labFitsRole reports whether the server has the state of its own role, and of no other role.
-func labFitsRole(r *Raft) bool {
+// rigFitsRole reports whether the server has the state of its own role, and of no other role.
+func rigFitsRole(r *Raft) bool {
 	isLeader := r.state == Leader
 	isCandidate := r.state == Candidate || r.state == PreCandidate
 	hasLeaderState := r.leader != nil
@@ -355,9 +355,9 @@ func labFitsRole(r *Raft) bool {
 	return hasLeaderState == isLeader && hasCandidateState == isCandidate
 }
 
-// labIsConsistent reports whether the fields derived from the log and commitIndex are up to date. It tolerates a wrong
+// rigIsConsistent reports whether the fields derived from the log and commitIndex are up to date. It tolerates a wrong
 // log or commitIndex, so that a verdict names only that mistake.
-func labIsConsistent(r *Raft) bool {
+func rigIsConsistent(r *Raft) bool {
 	if len(r.configurations) == 0 {
 		return false
 	}

@@ -7,43 +7,43 @@ import (
 	"slices"
 	"strings"
 
-	"dbdb/tests/study/learn/lab"
+	"dbdb/tests/study/learn/rig"
 )
 
 func init() {
-	lab.Register("resetElectionTimer", labResetElectionTimer)
-	lab.Register("startLeading", labStartLeading)
-	lab.Register("buildAppendEntries", labBuildAppendEntries)
+	rig.Register("resetElectionTimer", rigResetElectionTimer)
+	rig.Register("startLeading", rigStartLeading)
+	rig.Register("buildAppendEntries", rigBuildAppendEntries)
 }
 
 // --- resetElectionTimer ---
 
 const (
-	labResets = 1000
-	// labMaxTies exceeds the 25% that the specification allows, so that a correct solution does not fail by chance.
-	labMaxTies = labResets * 3 / 10
+	rigResets = 1000
+	// rigMaxTies exceeds the 25% that the specification allows, so that a correct solution does not fail by chance.
+	rigMaxTies = rigResets * 3 / 10
 )
 
-func labResetElectionTimer(c *lab.Cases) {
-	s := labSetup{log: []Term{1, 2}}
-	c.Try(func(t *lab.Trial) { labTryReset(t, s.follower()) })
-	c.Try(func(t *lab.Trial) { labTryReset(t, s.candidate()) })
-	c.Try(func(t *lab.Trial) { labTryReset(t, s.leader(0)) })
-	c.Try(labTrySameSeed)
+func rigResetElectionTimer(c *rig.Cases) {
+	s := rigSetup{log: []Term{1, 2}}
+	c.Try(func(t *rig.Trial) { rigTryReset(t, s.follower()) })
+	c.Try(func(t *rig.Trial) { rigTryReset(t, s.candidate()) })
+	c.Try(func(t *rig.Trial) { rigTryReset(t, s.leader(0)) })
+	c.Try(rigTrySameSeed)
 	for _, ticks := range []int{20, 5, 150, 5000} {
-		c.Try(func(t *lab.Trial) { labTryTimeoutBounds(t, ticks, Follower) })
-		c.Try(func(t *lab.Trial) { labTryTimeoutBounds(t, ticks, Candidate) })
+		c.Try(func(t *rig.Trial) { rigTryTimeoutBounds(t, ticks, Follower) })
+		c.Try(func(t *rig.Trial) { rigTryTimeoutBounds(t, ticks, Candidate) })
 	}
 	for _, ticks := range []int{20, 150, 5000} {
 		for _, state := range []State{Candidate, PreCandidate, Follower} {
-			c.Try(func(t *lab.Trial) { labTrySplitVotes(t, ticks, state) })
+			c.Try(func(t *rig.Trial) { rigTrySplitVotes(t, ticks, state) })
 		}
 	}
-	c.Try(labTryResetOfDoubledTimeout)
+	c.Try(rigTryResetOfDoubledTimeout)
 }
 
-// labSeededServer starts a server of a new cluster. Unlike other servers here, it gets random numbers.
-func labSeededServer(id NodeID, seed uint64, electionTicks int) *Raft {
+// rigSeededServer starts a server of a new cluster. Unlike other servers here, it gets random numbers.
+func rigSeededServer(id NodeID, seed uint64, electionTicks int) *Raft {
 	cfg := Config{
 		ID:             id,
 		Rand:           rand.New(rand.NewPCG(seed, 1)),
@@ -51,12 +51,12 @@ func labSeededServer(id NodeID, seed uint64, electionTicks int) *Raft {
 		HeartbeatTicks: 1,
 		NoPreVote:      true,
 	}
-	return New(cfg, Restored{Term: 1, Entries: labSetup{}.entries([]Term{1})})
+	return New(cfg, Restored{Term: 1, Entries: rigSetup{}.entries([]Term{1})})
 }
 
-// labTimeouts lets a server's timer expire and resets it many times, and returns the timeouts.
-func labTimeouts(r *Raft) (timeouts []int) {
-	for range labResets {
+// rigTimeouts lets a server's timer expire and resets it many times, and returns the timeouts.
+func rigTimeouts(r *Raft) (timeouts []int) {
+	for range rigResets {
 		r.electionElapsed = r.electionTimeout
 		r.resetElectionTimer()
 		timeouts = append(timeouts, r.electionTimeout)
@@ -64,19 +64,19 @@ func labTimeouts(r *Raft) (timeouts []int) {
 	return timeouts
 }
 
-func labTryReset(t *lab.Trial, r *Raft) {
-	labGiven(t, r)
+func rigTryReset(t *rig.Trial, r *Raft) {
+	rigGiven(t, r)
 	t.Given("Its election timer has run for %d ticks.", r.electionElapsed)
 	t.Call("resetElectionTimer()", r.resetElectionTimer)
 	t.See("electionElapsed", r.electionElapsed,
 		"A reset starts the count again at 0. Otherwise the timer expires although the leader's heartbeats arrive.")
-	labSee(t, r, nil)
+	rigSee(t, r, nil)
 }
 
-func labTryResetOfDoubledTimeout(t *lab.Trial) {
+func rigTryResetOfDoubledTimeout(t *rig.Trial) {
 	const ticks = 20
-	r := labSeededServer("n1", 1, ticks)
-	r.electionElapsed = labElapsed
+	r := rigSeededServer("n1", 1, ticks)
+	r.electionElapsed = rigElapsed
 	r.electionTimeout = 60
 	t.Given("r.cfg.ElectionTicks is %d. After a failed election, a caller has doubled n1's timeout to %d.",
 		ticks, r.electionTimeout)
@@ -88,28 +88,28 @@ func labTryResetOfDoubledTimeout(t *lab.Trial) {
 		"After each reset, the timeout is between r.cfg.ElectionTicks and twice that, whatever it was before.")
 }
 
-func labTrySameSeed(t *lab.Trial) {
+func rigTrySameSeed(t *rig.Trial) {
 	var first, second []int
 	const step = "A server resets its timer many times. " +
 		"The run is then repeated, with the same numbers from r.cfg.Rand."
 	t.Call(step, func() {
-		first = labTimeouts(labSeededServer("n1", 1, 20))
-		second = labTimeouts(labSeededServer("n1", 1, 20))
+		first = rigTimeouts(rigSeededServer("n1", 1, 20))
+		second = rigTimeouts(rigSeededServer("n1", 1, 20))
 	})
-	t.See("timeouts", labIf(slices.Equal(first, second), "are the same in both runs", "differ between the runs"),
+	t.See("timeouts", rigIf(slices.Equal(first, second), "are the same in both runs", "differ between the runs"),
 		"Use only r.cfg.Rand, and neither package rand nor a clock. "+
 			"The simulator can then repeat a run that has failed.")
 }
 
-func labTryTimeoutBounds(t *lab.Trial, ticks int, state State) {
+func rigTryTimeoutBounds(t *rig.Trial, ticks int, state State) {
 	t.Given("r.cfg.ElectionTicks is %d.", ticks)
 
 	var timeouts []int
-	step := fmt.Sprintf("n1 is a %v, and resets its timer %d times.", state, labResets)
+	step := fmt.Sprintf("n1 is a %v, and resets its timer %d times.", state, rigResets)
 	t.Call(step, func() {
-		r := labSeededServer("n1", 1, ticks)
+		r := rigSeededServer("n1", 1, ticks)
 		r.state = state
-		timeouts = labTimeouts(r)
+		timeouts = rigTimeouts(r)
 	})
 
 	shortest, longest := slices.Min(timeouts), slices.Max(timeouts)
@@ -121,20 +121,20 @@ func labTryTimeoutBounds(t *lab.Trial, ticks int, state State) {
 			"After a leader fails, the cluster serves nobody until a timer expires.")
 }
 
-// labTrySplitVotes lets two servers retry an election. A retry splits again if both time out in the
+// rigTrySplitVotes lets two servers retry an election. A retry splits again if both time out in the
 // same tick. They reset their timers in the given state, because a solution may depend on the state.
-func labTrySplitVotes(t *lab.Trial, ticks int, state State) {
+func rigTrySplitVotes(t *rig.Trial, ticks int, state State) {
 	t.Given("r.cfg.ElectionTicks is %d. n3 is down, so n1 and n2 each need the other's vote.", ticks)
 	t.Given("Both time out in the same tick. Each votes for itself and refuses the other: a split vote.")
 
 	ties := 0
 	distinct := map[int]bool{} // n1's timeouts
 	step := fmt.Sprintf("As %vs, both reset their timers for the next election. This situation occurs %d times.",
-		state, labResets)
+		state, rigResets)
 	t.Call(step, func() {
-		n1 := labSeededServer("n1", 1, ticks)
-		n2 := labSeededServer("n2", 2, ticks)
-		for range labResets {
+		n1 := rigSeededServer("n1", 1, ticks)
+		n2 := rigSeededServer("n2", 2, ticks)
+		for range rigResets {
 			for _, r := range []*Raft{n1, n2} {
 				r.state = state
 				r.electionElapsed = r.electionTimeout
@@ -149,14 +149,14 @@ func labTrySplitVotes(t *lab.Trial, ticks int, state State) {
 
 	because := "The timeouts are too often equal, so the vote splits again and again. " +
 		"Spread them over more of the allowed range (§5.2)."
-	if ties == labResets {
+	if ties == rigResets {
 		because = "Both servers always get the same timeout, so they become candidates together in every term. " +
 			"These split votes are endless, and no leader is ever elected. Choose each timeout at random (§5.2)."
 	}
-	t.Allow("the vote splits again", fmt.Sprintf("%d times of %d", ties, labResets), ties <= labMaxTies, because)
-	if ties <= labMaxTies {
+	t.Allow("the vote splits again", fmt.Sprintf("%d times of %d", ties, rigResets), ties <= rigMaxTies, because)
+	if ties <= rigMaxTies {
 		varies := len(distinct) > 1
-		t.Allow("n1's timeout", labIf(varies, "varies", "never changes"), varies,
+		t.Allow("n1's timeout", rigIf(varies, "varies", "never changes"), varies,
 			"Two servers may happen to get the same timeout. If they keep it, their split votes are endless. "+
 				"Choose a new random timeout for each election (§5.2).")
 	}
@@ -164,9 +164,9 @@ func labTrySplitVotes(t *lab.Trial, ticks int, state State) {
 
 // --- startLeading ---
 
-func labStartLeading(c *lab.Cases) {
+func rigStartLeading(c *rig.Cases) {
 	log := []Term{1, 2, 2}
-	for _, s := range []labSetup{
+	for _, s := range []rigSetup{
 		{log: []Term{1}},
 		{log: log},
 		{log: log, commit: 2},
@@ -179,20 +179,20 @@ func labStartLeading(c *lab.Cases) {
 		{log: log, base: 2},
 		{log: log, base: 3},
 	} {
-		c.Try(func(t *lab.Trial) { labTryStartLeading(t, s.candidate()) })
+		c.Try(func(t *rig.Trial) { rigTryStartLeading(t, s.candidate()) })
 	}
-	for _, n := range labLarge {
-		c.Try(func(t *lab.Trial) {
-			r := labEndingAt(Index(n), Term(n), Term(n))
+	for _, n := range rigLarge {
+		c.Try(func(t *rig.Trial) {
+			r := rigEndingAt(Index(n), Term(n), Term(n))
 			r.becomeCandidate(false)
-			labTryStartLeading(t, r)
+			rigTryStartLeading(t, r)
 		})
 	}
 }
 
-func labTryStartLeading(t *lab.Trial, r *Raft) {
+func rigTryStartLeading(t *rig.Trial, r *Raft) {
 	last := r.log.lastIndex()
-	labGiven(t, r)
+	rigGiven(t, r)
 	t.Call("It wins the election: startLeading().", r.becomeLeader)
 
 	var peers []NodeID
@@ -205,33 +205,33 @@ func labTryStartLeading(t *lab.Trial, r *Raft) {
 		because = "The members include the leader, which is not its own peer: it would send requests to itself."
 	}
 	t.See("peers", peers, because)
-	t.See("log", labLog(r),
+	t.See("log", rigLog(r),
 		"A leader may commit only an entry of its own term by counting (§5.4.2). "+
 			"So it appends one no-op at once (§8). "+
 			"Otherwise it could not commit its log, or learn what is committed, until a client writes.")
 	if r.log.lastIndex() > last {
 		isNoop := r.log.entry(last+1).Kind == EntryNoop
-		t.See("new entry", labIf(isNoop, "is a no-op", "is not a no-op"),
+		t.See("new entry", rigIf(isNoop, "is a no-op", "is not a no-op"),
 			"The entry must have the kind EntryNoop, so that it is not given to the state machine.")
 	}
 	for _, id := range peers {
-		labSeeNewPeer(t, r, id, last)
+		rigSeeNewPeer(t, r, id, last)
 	}
-	t.See("heartbeats to", labHeartbeatReceivers(r),
+	t.See("heartbeats to", rigHeartbeatReceivers(r),
 		"Leaders 1: upon election, send a heartbeat to each server, so that none starts another election. "+
 			"r.HeartbeatTimeout() reaches only the peers that have been added.")
 	if r.log.lastIndex() != last+1 {
 		return // Further differences would only follow from the wrong log.
 	}
-	labSee(t, r, labReasons{
-		"election timer": labIgnore, // It does not run on a leader.
+	rigSee(t, r, rigReasons{
+		"election timer": rigIgnore, // It does not run on a leader.
 		"commitIndex": "Winning an election commits nothing. " +
 			"The leader commits only after it has counted the stored copies of an entry of its own term (Leaders 4).",
 	})
 }
 
-// labSeeNewPeer observes a peer's progress. last is where the log ended when the leader won.
-func labSeeNewPeer(t *lab.Trial, r *Raft, id NodeID, last Index) {
+// rigSeeNewPeer observes a peer's progress. last is where the log ended when the leader won.
+func rigSeeNewPeer(t *rig.Trial, r *Raft, id NodeID, last Index) {
 	p := r.leader.peers[id]
 	t.See("matchIndex of "+string(id), p.matchIndex,
 		"matchIndex starts at 0 (Figure 2): the leader does not know yet what the peer has stored. "+
@@ -259,13 +259,13 @@ func labSeeNewPeer(t *lab.Trial, r *Raft, id NodeID, last Index) {
 			isShared = true
 		}
 	}
-	t.See("progress of "+string(id), labIf(isShared, "is shared with another peer", "is its own"),
+	t.See("progress of "+string(id), rigIf(isShared, "is shared with another peer", "is its own"),
 		"Each peer needs its own *progress. With a shared one, the reply of one follower would count for all of them.")
-	t.See("origin of the progress of "+string(id), labIf(p.epoch == 0, "is a literal", "is r.newProgress"),
+	t.See("origin of the progress of "+string(id), rigIf(p.epoch == 0, "is a literal", "is r.newProgress"),
 		"Make each progress with r.newProgress, which also sets up flow control.")
 }
 
-func labHeartbeatReceivers(r *Raft) (ids []NodeID) {
+func rigHeartbeatReceivers(r *Raft) (ids []NodeID) {
 	for _, call := range r.effects.Send {
 		if call.AppendEntries.isHeartbeat() {
 			ids = append(ids, call.To)
@@ -277,42 +277,42 @@ func labHeartbeatReceivers(r *Raft) (ids []NodeID) {
 
 // --- buildAppendEntries ---
 
-func labBuildAppendEntries(c *lab.Cases) {
-	const size = entryOverhead + len("x=1") // of each command that labSetup.leader appends
+func rigBuildAppendEntries(c *rig.Cases) {
+	const size = entryOverhead + len("x=1") // of each command that rigSetup.leader appends
 	log := []Term{1, 2, 2}
 	for _, s := range []struct {
-		before   labSetup // n1 before its election
+		before   rigSetup // n1 before its election
 		commands int      // after its no-op
 		commit   Index    // how far it has committed as the leader
 		limits   []int    // the values of maxBytes
 	}{
-		{before: labSetup{log: []Term{1}}, commands: 1, limits: []int{maxBatchBytes}},
-		{before: labSetup{log: log, commit: 2}, commands: 2, limits: []int{maxBatchBytes}},
-		{before: labSetup{log: []Term{1, 2, 4}, term: 5}, commands: 2, commit: 5, limits: []int{maxBatchBytes}},
+		{before: rigSetup{log: []Term{1}}, commands: 1, limits: []int{maxBatchBytes}},
+		{before: rigSetup{log: log, commit: 2}, commands: 2, limits: []int{maxBatchBytes}},
+		{before: rigSetup{log: []Term{1, 2, 4}, term: 5}, commands: 2, commit: 5, limits: []int{maxBatchBytes}},
 		{
-			before:   labSetup{log: log, commit: 2},
+			before:   rigSetup{log: log, commit: 2},
 			commands: 3,
 			limits:   []int{3*size - 1, 2 * size, 2*size - 1, size, size - 1, 0},
 		},
-		{before: labSetup{log: log, base: 2}, commands: 2, limits: []int{maxBatchBytes, 2 * size, 0}},
-		{before: labSetup{log: log, base: 3}, commands: 2, commit: 5, limits: []int{maxBatchBytes, 2 * size, 0}},
+		{before: rigSetup{log: log, base: 2}, commands: 2, limits: []int{maxBatchBytes, 2 * size, 0}},
+		{before: rigSetup{log: log, base: 3}, commands: 2, commit: 5, limits: []int{maxBatchBytes, 2 * size, 0}},
 	} {
 		last := Index(len(s.before.log) + 1 + s.commands)
 		for _, maxBytes := range s.limits {
 			for next := last; next > max(s.before.base, 1); next-- {
-				c.Try(func(t *lab.Trial) {
+				c.Try(func(t *rig.Trial) {
 					r := s.before.leader(s.commands)
-					labCommit(r, max(s.commit, r.commitIndex))
-					labGiven(t, r)
-					labTryBuild(t, r, next, maxBytes)
+					rigCommit(r, max(s.commit, r.commitIndex))
+					rigGiven(t, r)
+					rigTryBuild(t, r, next, maxBytes)
 				})
 			}
 		}
 	}
-	c.Try(func(t *lab.Trial) { // A new member's log is empty.
-		r := labSetup{log: log, learners: 1}.leader(0)
-		labGiven(t, r)
-		labTryBuild(t, r, 1, maxBatchBytes)
+	c.Try(func(t *rig.Trial) { // A new member's log is empty.
+		r := rigSetup{log: log, learners: 1}.leader(0)
+		rigGiven(t, r)
+		rigTryBuild(t, r, 1, maxBatchBytes)
 	})
 
 	for _, sizes := range [][]int{
@@ -322,40 +322,40 @@ func labBuildAppendEntries(c *lab.Cases) {
 	} {
 		for _, maxBytes := range []int{1000, maxBatchBytes} {
 			for _, next := range []Index{3, 4} {
-				c.Try(func(t *lab.Trial) {
-					r := labLeaderWithCommands(t, sizes)
-					labTryBuild(t, r, next, maxBytes)
+				c.Try(func(t *rig.Trial) {
+					r := rigLeaderWithCommands(t, sizes)
+					rigTryBuild(t, r, next, maxBytes)
 				})
 			}
 		}
 	}
-	for _, n := range labLarge {
-		c.Try(func(t *lab.Trial) {
-			r := labEndingAt(Index(n), Term(n), Term(n))
+	for _, n := range rigLarge {
+		c.Try(func(t *rig.Trial) {
+			r := rigEndingAt(Index(n), Term(n), Term(n))
 			r.becomeCandidate(false)
 			r.becomeLeader()
-			labGiven(t, r)
-			labTryBuild(t, r, r.log.lastIndex(), maxBatchBytes)
+			rigGiven(t, r)
+			rigTryBuild(t, r, r.log.lastIndex(), maxBatchBytes)
 		})
 	}
 }
 
-// labLeaderWithCommands returns a leader that has appended commands of these sizes, from index 3 on.
-func labLeaderWithCommands(t *lab.Trial, sizes []int) *Raft {
-	r := labSetup{log: []Term{1}}.leader(0)
+// rigLeaderWithCommands returns a leader that has appended commands of these sizes, from index 3 on.
+func rigLeaderWithCommands(t *rig.Trial, sizes []int) *Raft {
+	r := rigSetup{log: []Term{1}}.leader(0)
 	data := make([]byte, slices.Max(sizes))
 	for _, size := range sizes {
 		r.appendAsLeader(EntryCommand, data[:size])
 	}
-	t.Given("n1 is the leader of term 2, with the log %s.", labEntries(r.log.entries))
+	t.Given("n1 is the leader of term 2, with the log %s.", rigEntries(r.log.entries))
 	return r
 }
 
-func labTryBuild(t *lab.Trial, r *Raft, next Index, maxBytes int) {
+func rigTryBuild(t *rig.Trial, r *Raft, next Index, maxBytes int) {
 	log := slices.Clone(r.log.entries)
 	unsent := log[next-r.log.base-1:]
 	if sizeOf(unsent) > maxBytes {
-		t.Given("From index %d on, the sizes of the entries are %s.", next, labSizes(unsent))
+		t.Given("From index %d on, the sizes of the entries are %s.", next, rigSizes(unsent))
 	}
 
 	var a AppendEntriesArgs
@@ -365,7 +365,7 @@ func labTryBuild(t *lab.Trial, r *Raft, next Index, maxBytes int) {
 	t.See("Term", a.Term,
 		"Term is the leader's currentTerm, whatever the terms of the entries. "+
 			"Followers use it to tell the current leader from a deposed one.")
-	t.See("LeaderID", labName(a.LeaderID), "LeaderID is r.cfg.ID. Followers need it to redirect clients.")
+	t.See("LeaderID", rigName(a.LeaderID), "LeaderID is r.cfg.ID. Followers need it to redirect clients.")
 	t.See("PrevLogIndex", a.PrevLogIndex,
 		"PrevLogIndex is the index just before nextIndex, wherever the leader's log ends. "+
 			"The follower checks that its log matches up to there.")
@@ -380,8 +380,8 @@ func labTryBuild(t *lab.Trial, r *Raft, next Index, maxBytes int) {
 		because = "A request carries at least one entry, even if that entry exceeds maxBytes. " +
 			"Otherwise the follower would never get past it."
 	}
-	followsLog := len(a.Entries) > 0 && labIsPrefix(a.Entries, unsent)
-	t.Allow("Entries", labEntries(a.Entries), followsLog, because)
+	followsLog := len(a.Entries) > 0 && rigIsPrefix(a.Entries, unsent)
+	t.Allow("Entries", rigEntries(a.Entries), followsLog, because)
 	fits := len(a.Entries) <= 1 || sizeOf(a.Entries) <= maxBytes
 	t.Allow("size of the entries", sizeOf(a.Entries), fits,
 		"Several entries must fit into maxBytes together, as measured by e.size(). "+
@@ -391,28 +391,28 @@ func labTryBuild(t *lab.Trial, r *Raft, next Index, maxBytes int) {
 			"With more, followers would apply entries that can still be overwritten. "+
 			"With less, they would not learn how far the cluster has committed.")
 
-	isUnchanged := len(log) == len(r.log.entries) && labIsPrefix(log, r.log.entries)
-	t.Allow("leader's log", labEntries(r.log.entries), isUnchanged,
+	isUnchanged := len(log) == len(r.log.entries) && rigIsPrefix(log, r.log.entries)
+	t.Allow("leader's log", rigEntries(r.log.entries), isUnchanged,
 		"A leader never changes its entries (Leader Append-Only). "+
 			"r.log.between returns a part of the log itself, not a copy.")
-	labSee(t, r, labReasons{"log": labIgnore})
+	rigSee(t, r, rigReasons{"log": rigIgnore})
 }
 
-// labIsPrefix reports whether all begins with these entries, including their kinds and their data.
-func labIsPrefix(entries, all []Entry) bool {
+// rigIsPrefix reports whether all begins with these entries, including their kinds and their data.
+func rigIsPrefix(entries, all []Entry) bool {
 	same := func(a, b Entry) bool {
 		return a.Index == b.Index && a.Term == b.Term && a.Kind == b.Kind && bytes.Equal(a.Data, b.Data)
 	}
 	return len(entries) <= len(all) && slices.EqualFunc(entries, all[:len(entries)], same)
 }
 
-// labMaxListed is the number of sizes that a counterexample lists.
-const labMaxListed = 8
+// rigMaxListed is the number of sizes that a counterexample lists.
+const rigMaxListed = 8
 
-func labSizes(entries []Entry) string {
+func rigSizes(entries []Entry) string {
 	var words []string
-	for _, e := range entries[:min(len(entries), labMaxListed)] {
+	for _, e := range entries[:min(len(entries), rigMaxListed)] {
 		words = append(words, fmt.Sprint(e.size()))
 	}
-	return strings.Join(words, ", ") + labIf(len(entries) > labMaxListed, " and so on", "")
+	return strings.Join(words, ", ") + rigIf(len(entries) > rigMaxListed, " and so on", "")
 }

@@ -8,51 +8,51 @@ package raft
 
 import "slices"
 
-// labLast returns the term of a log's last entry, or 0 for an empty log.
-func labLast(log []Term) Term {
+// rigLast returns the term of a log's last entry, or 0 for an empty log.
+func rigLast(log []Term) Term {
 	if len(log) == 0 {
 		return 0
 	}
 	return log[len(log)-1]
 }
 
-// labLogs returns all logs of terms 1 to 3 up to a length, the short ones first.
-func labLogs(longest int) [][]Term { return labLogsUpTo(longest, 3) }
+// rigLogs returns all logs of terms 1 to 3 up to a length, the short ones first.
+func rigLogs(longest int) [][]Term { return rigLogsUpTo(longest, 3) }
 
-func labLogsUpTo(longest int, lastTerm Term) [][]Term {
+func rigLogsUpTo(longest int, lastTerm Term) [][]Term {
 	logs := [][]Term{{1}}
 	for k := 0; len(logs[k]) < longest; k++ {
-		for term := max(2, labLast(logs[k])); term <= lastTerm; term++ {
+		for term := max(2, rigLast(logs[k])); term <= lastTerm; term++ {
 			logs = append(logs, append(slices.Clone(logs[k]), term))
 		}
 	}
 	return logs
 }
 
-// labMany is a number of entries, reads or replies that exposes a hidden limit in a solution. That many small entries
+// rigMany is a number of entries, reads or replies that exposes a hidden limit in a solution. That many small entries
 // still fit into one request.
-const labMany = 5000
+const rigMany = 5000
 
-// labLongLog returns a log whose first entry is followed by labMany entries of one term.
-func labLongLog(term Term) []Term {
-	return append([]Term{1}, slices.Repeat([]Term{term}, labMany)...)
+// rigLongLog returns a log whose first entry is followed by rigMany entries of one term.
+func rigLongLog(term Term) []Term {
+	return append([]Term{1}, slices.Repeat([]Term{term}, rigMany)...)
 }
 
-// labServers calls f with small logs: uncommitted, committed, and finally partly compacted.
-func labServers(longest int, f func(labSetup)) {
-	for _, log := range labLogs(longest) {
-		f(labSetup{log: log})
-		f(labSetup{log: log, commit: Index(len(log)+1) / 2})
+// rigServers calls f with small logs: uncommitted, committed, and finally partly compacted.
+func rigServers(longest int, f func(rigSetup)) {
+	for _, log := range rigLogs(longest) {
+		f(rigSetup{log: log})
+		f(rigSetup{log: log, commit: Index(len(log)+1) / 2})
 	}
-	for _, log := range labLogs(longest)[1:] {
+	for _, log := range rigLogs(longest)[1:] {
 		for base := 2; base <= len(log); base++ {
-			f(labSetup{log: log, base: Index(base)})
+			f(rigSetup{log: log, base: Index(base)})
 		}
 	}
 }
 
-// labCommon returns the last index up to which two logs agree.
-func labCommon(a, b []Term) Index {
+// rigCommon returns the last index up to which two logs agree.
+func rigCommon(a, b []Term) Index {
 	common := 0
 	for common < min(len(a), len(b)) && a[common] == b[common] {
 		common++
@@ -60,9 +60,9 @@ func labCommon(a, b []Term) Index {
 	return Index(common)
 }
 
-// labCanCoexist reports whether two servers of one cluster can have these logs.
-func labCanCoexist(a, b labSetup) bool {
-	common := labCommon(a.log, b.log)
+// rigCanCoexist reports whether two servers of one cluster can have these logs.
+func rigCanCoexist(a, b rigSetup) bool {
+	common := rigCommon(a.log, b.log)
 	// A term has one leader, and each log with an entry of that term is a copy of the leader's log
 	// up to that entry. So no term can occur in both logs after they have diverged.
 	for _, term := range a.log[common:] {
@@ -71,20 +71,20 @@ func labCanCoexist(a, b labSetup) bool {
 		}
 	}
 	// Leader Completeness: a log that reaches a later term must have the entries committed in earlier terms.
-	skipsCommitted := func(s, other labSetup) bool {
+	skipsCommitted := func(s, other rigSetup) bool {
 		committed := other.committed()
-		return committed > common && labLast(s.log) > other.log[committed-1]
+		return committed > common && rigLast(s.log) > other.log[committed-1]
 	}
 	return !skipsCommitted(a, b) && !skipsCommitted(b, a)
 }
 
 // committed returns the highest index that must be committed, whether or not the server knows it.
-func (s labSetup) committed() Index {
+func (s rigSetup) committed() Index {
 	committed := max(s.commit, s.base+s.trailing)
 	// A leader appends a configuration only after committing its no-op and the previous change.
 	previous := Index(1)
 	for _, change := range s.changes {
-		if int(change) <= len(s.log) && !labIsNoop(s.log, change) {
+		if int(change) <= len(s.log) && !rigIsNoop(s.log, change) {
 			noop := Index(slices.Index(s.log, s.log[change-1]) + 1)
 			committed = max(committed, noop, previous)
 			previous = change
@@ -93,40 +93,40 @@ func (s labSetup) committed() Index {
 	return committed
 }
 
-// labIsNoop reports whether the entry at an index is the first of its term.
-func labIsNoop(log []Term, i Index) bool { return i > 1 && log[i-1] != log[i-2] }
+// rigIsNoop reports whether the entry at an index is the first of its term.
+func rigIsNoop(log []Term, i Index) bool { return i > 1 && log[i-1] != log[i-2] }
 
-// labPair is the log of a follower and that of a leader. They agree up to common.
-type labPair struct {
+// rigPair is the log of a follower and that of a leader. They agree up to common.
+type rigPair struct {
 	follower, leader []Term
 	common           Index
 	term             Term  // the lowest term that the leader can have
 	commit           Index // the highest index of its log that the leader can have committed
 }
 
-// labPairs returns all pairs of logs that can coexist, the short ones first.
-func labPairs(longest int) (pairs []labPair) {
-	logs := labLogsUpTo(longest, 4)
+// rigPairs returns all pairs of logs that can coexist, the short ones first.
+func rigPairs(longest int) (pairs []rigPair) {
+	logs := rigLogsUpTo(longest, 4)
 	for _, follower := range logs {
 		for _, leader := range logs {
-			if labCanCoexist(labSetup{log: follower}, labSetup{log: leader}) {
-				pairs = append(pairs, labNewPair(follower, leader))
+			if rigCanCoexist(rigSetup{log: follower}, rigSetup{log: leader}) {
+				pairs = append(pairs, rigNewPair(follower, leader))
 			}
 		}
 	}
-	size := func(p labPair) int { return len(p.follower) + len(p.leader) }
-	slices.SortStableFunc(pairs, func(a, b labPair) int { return size(a) - size(b) })
+	size := func(p rigPair) int { return len(p.follower) + len(p.leader) }
+	slices.SortStableFunc(pairs, func(a, b rigPair) int { return size(a) - size(b) })
 	return pairs
 }
 
-func labNewPair(follower, leader []Term) labPair {
-	p := labPair{follower: follower, leader: leader, common: labCommon(follower, leader)}
-	p.term = max(2, labLast(leader))
-	if int(p.common) < len(follower) && labLast(follower) >= p.term {
-		p.term = labLast(follower) + 1
+func rigNewPair(follower, leader []Term) rigPair {
+	p := rigPair{follower: follower, leader: leader, common: rigCommon(follower, leader)}
+	p.term = max(2, rigLast(leader))
+	if int(p.common) < len(follower) && rigLast(follower) >= p.term {
+		p.term = rigLast(follower) + 1
 	}
 	p.commit = Index(len(leader))
-	for !labCanCoexist(labSetup{log: follower}, labSetup{log: leader, commit: p.commit}) {
+	for !rigCanCoexist(rigSetup{log: follower}, rigSetup{log: leader, commit: p.commit}) {
 		p.commit--
 	}
 	return p

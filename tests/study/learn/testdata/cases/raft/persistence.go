@@ -4,26 +4,26 @@ import (
 	"fmt"
 	"slices"
 
-	"dbdb/tests/study/learn/lab"
+	"dbdb/tests/study/learn/rig"
 )
 
 func init() {
-	lab.Register("takeSave", labTakeSave)
-	lab.Register("Saved", labSaved)
+	rig.Register("takeSave", rigTakeSave)
+	rig.Register("Saved", rigSaved)
 }
 
-// labChange changes a server's persistent state, and returns a description, or "" if the change does not apply.
-type labChange func(r *Raft) string
+// rigChange changes a server's persistent state, and returns a description, or "" if the change does not apply.
+type rigChange func(r *Raft) string
 
-// labCall is nil. In a sequence of changes, it marks where the case calls the exercise's function.
-var labCall labChange
+// rigCall is nil. In a sequence of changes, it marks where the case calls the exercise's function.
+var rigCall rigChange
 
-func labNewTerm(r *Raft) string {
+func rigNewTerm(r *Raft) string {
 	r.observeTerm(r.currentTerm + 1)
 	return fmt.Sprintf("It learns of term %d.", r.currentTerm)
 }
 
-func labCastVote(r *Raft) string {
+func rigCastVote(r *Raft) string {
 	if r.votedFor != nobody || r.log.lastTerm() == r.currentTerm {
 		return ""
 	}
@@ -31,7 +31,7 @@ func labCastVote(r *Raft) string {
 	return "It votes for n2."
 }
 
-func labCampaign(r *Raft) string {
+func rigCampaign(r *Raft) string {
 	if r.state == Candidate && r.disk.durableTerm < r.currentTerm {
 		return ""
 	}
@@ -39,20 +39,20 @@ func labCampaign(r *Raft) string {
 	return fmt.Sprintf("It becomes a candidate of term %d.", r.currentTerm)
 }
 
-func labAppend(r *Raft) string {
-	return "It appends " + labAppendCommands(r, 1, nil) + "."
+func rigAppend(r *Raft) string {
+	return "It appends " + rigAppendCommands(r, 1, nil) + "."
 }
 
-// labAppendMany and labAppendLarge stand for a batch of requests to a follower that catches up.
-func labAppendMany(r *Raft) string {
-	return "It appends " + labAppendCommands(r, labMany, nil) + "."
+// rigAppendMany and rigAppendLarge stand for a batch of requests to a follower that catches up.
+func rigAppendMany(r *Raft) string {
+	return "It appends " + rigAppendCommands(r, rigMany, nil) + "."
 }
 
-func labAppendLarge(r *Raft) string {
-	return "It appends " + labAppendCommands(r, 40, make([]byte, 512<<10)) + ", with commands of 512 KiB."
+func rigAppendLarge(r *Raft) string {
+	return "It appends " + rigAppendCommands(r, 40, make([]byte, 512<<10)) + ", with commands of 512 KiB."
 }
 
-func labAppendCommands(r *Raft, count int, data []byte) string {
+func rigAppendCommands(r *Raft, count int, data []byte) string {
 	r.becomeFollower("n2")
 	first := r.log.lastIndex() + 1
 	for range count {
@@ -62,11 +62,11 @@ func labAppendCommands(r *Raft, count int, data []byte) string {
 		}
 		r.append(e)
 	}
-	return labEntries(r.log.between(first, r.log.lastIndex()))
+	return rigEntries(r.log.between(first, r.log.lastIndex()))
 }
 
-// labTruncate deletes entries without adding any, as store may when it rejects a request.
-func labTruncate(r *Raft) string {
+// rigTruncate deletes entries without adding any, as store may when it rejects a request.
+func rigTruncate(r *Raft) string {
 	from := max(3, r.commitIndex+1)
 	if from > r.log.lastIndex() {
 		return ""
@@ -80,15 +80,15 @@ func labTruncate(r *Raft) string {
 		r.currentTerm, from)
 }
 
-func labOverwrite(r *Raft) string {
-	text := labTruncate(r)
+func rigOverwrite(r *Raft) string {
+	text := rigTruncate(r)
 	if text == "" {
 		return ""
 	}
-	return text + " " + labAppend(r)
+	return text + " " + rigAppend(r)
 }
 
-func labCompact(r *Raft) string {
+func rigCompact(r *Raft) string {
 	r.setCommitIndex(max(2, r.commitIndex))
 	r.takeApply()
 	r.cfg.TrailingBytes = entryOverhead + 2
@@ -103,7 +103,7 @@ func labCompact(r *Raft) string {
 	return fmt.Sprintf("It takes a snapshot through index %d. r.log.base is now %d.", r.snapshot.Index, r.log.base)
 }
 
-func labInstall(r *Raft) string {
+func rigInstall(r *Raft) string {
 	s := Snapshot{
 		Index:              r.log.lastIndex() + 2,
 		Term:               r.currentTerm,
@@ -114,8 +114,8 @@ func labInstall(r *Raft) string {
 	return fmt.Sprintf("It replaces its log by the leader's snapshot through index %d.", s.Index)
 }
 
-// labReplicate applies only to a leader.
-func labReplicate(r *Raft) string {
+// rigReplicate applies only to a leader.
+func rigReplicate(r *Raft) string {
 	r.appendAsLeader(EntryCommand, nil)
 	p := r.leader.peers["n2"]
 	r.matched(p, r.log.lastIndex())
@@ -123,32 +123,32 @@ func labReplicate(r *Raft) string {
 	return fmt.Sprintf("It appends index %d, and n2 acknowledges it.", p.matchIndex)
 }
 
-func labSaveText(s Save) string {
+func rigSaveText(s Save) string {
 	if s.Seq == 0 {
 		return "none"
 	}
 	text := fmt.Sprintf("{Seq %d, Term %d, VotedFor %s, TruncateFrom %d, Entries %s",
-		s.Seq, s.Term, labName(s.VotedFor), s.TruncateFrom, labEntries(s.Entries))
+		s.Seq, s.Term, rigName(s.VotedFor), s.TruncateFrom, rigEntries(s.Entries))
 	if s.Snapshot.Index != 0 || s.KeepFrom != 0 {
 		text += fmt.Sprintf(", Snapshot %d@%d, KeepFrom %d", s.Snapshot.Index, s.Snapshot.Term, s.KeepFrom)
 	}
 	return text + "}"
 }
 
-// labStored is the server with which most cases begin.
-var labStored = labSetup{log: []Term{1, 2, 2}, term: 3}
+// rigStored is the server with which most cases begin.
+var rigStored = rigSetup{log: []Term{1, 2, 2}, term: 3}
 
 // --- takeSave ---
 
-func labTakeSave(c *lab.Cases) {
-	try := func(changes []labChange) {
-		c.Try(func(t *lab.Trial) {
-			r := labStored.follower()
-			labGiven(t, r)
+func rigTakeSave(c *rig.Cases) {
+	try := func(changes []rigChange) {
+		c.Try(func(t *rig.Trial) {
+			r := rigStored.follower()
+			rigGiven(t, r)
 			t.Given("All of that is on disk.")
 			for _, change := range changes {
 				if change == nil {
-					labTryTakeSave(t, r)
+					rigTryTakeSave(t, r)
 					continue
 				}
 				text := change(r)
@@ -157,17 +157,17 @@ func labTakeSave(c *lab.Cases) {
 				}
 				t.Given("%s", text)
 			}
-			labTryTakeSave(t, r)
-			labTryTakeSave(t, r) // This call must find nothing left to save.
+			rigTryTakeSave(t, r)
+			rigTryTakeSave(t, r) // This call must find nothing left to save.
 		})
 	}
-	lab.Sequences([]labChange{labCall, labNewTerm, labCastVote, labAppend, labOverwrite, labTruncate}, 3, try)
-	lab.Sequences([]labChange{labCall, labCompact, labInstall, labAppend, labOverwrite}, 3, try)
-	try([]labChange{labAppendMany})
-	try([]labChange{labAppendLarge})
+	rig.Sequences([]rigChange{rigCall, rigNewTerm, rigCastVote, rigAppend, rigOverwrite, rigTruncate}, 3, try)
+	rig.Sequences([]rigChange{rigCall, rigCompact, rigInstall, rigAppend, rigOverwrite}, 3, try)
+	try([]rigChange{rigAppendMany})
+	try([]rigChange{rigAppendLarge})
 }
 
-func labTryTakeSave(t *lab.Trial, r *Raft) {
+func rigTryTakeSave(t *rig.Trial, r *Raft) {
 	r.effects = Effects{}
 
 	t.Call("takeSave()", r.takeSave)
@@ -187,13 +187,13 @@ func labTryTakeSave(t *lab.Trial, r *Raft) {
 	t.See("Seq", s.Seq, "Saves are numbered 1, 2, 3, … without gaps, and r.disk.seq is the number of the newest.")
 	t.See("r.disk.seq", r.disk.seq,
 		"r.disk.seq is the Seq of the newest Save. A truncation uses it to name the next one.")
-	t.See("Term and VotedFor", fmt.Sprint(s.Term, " ", labName(s.VotedFor)),
+	t.See("Term and VotedFor", fmt.Sprint(s.Term, " ", rigName(s.VotedFor)),
 		"Every Save carries both term and vote, changed or not, and overwrites those on disk. "+
 			"A server that forgets its vote can vote twice.")
 	t.See("TruncateFrom", s.TruncateFrom,
 		"The disk must delete what the log has deleted, exactly once. "+
 			"Otherwise conflicting entries return after a restart, or good ones vanish.")
-	t.See("Entries", labEntries(s.Entries),
+	t.See("Entries", rigEntries(s.Entries),
 		"A Save has exactly the entries that no earlier Save had: "+
 			"from r.log.unsavedFrom to the end of the log, however many they are. "+
 			"The replies of this batch wait for this Save only, and may acknowledge them all. "+
@@ -206,27 +206,27 @@ func labTryTakeSave(t *lab.Trial, r *Raft) {
 
 // --- Saved ---
 
-func labSaved(c *lab.Cases) {
-	try := func(start func() *Raft, changes ...labChange) {
-		c.Try(func(t *lab.Trial) { labTrySaves(t, start(), changes) })
+func rigSaved(c *rig.Cases) {
+	try := func(start func() *Raft, changes ...rigChange) {
+		c.Try(func(t *rig.Trial) { rigTrySaves(t, start(), changes) })
 	}
-	tryFollower := func(changes []labChange) { try(labStored.follower, changes...) }
-	onlyVoter := labSetup{log: []Term{1}, voters: 1}
+	tryFollower := func(changes []rigChange) { try(rigStored.follower, changes...) }
+	onlyVoter := rigSetup{log: []Term{1}, voters: 1}
 
-	lab.Sequences([]labChange{labAppend, labNewTerm, labOverwrite, labCampaign, labCall}, 4, tryFollower)
-	try(labLeading(0, labStored), labReplicate, labReplicate)
-	try(onlyVoter.follower, labCampaign)
-	lab.Sequences([]labChange{labCompact, labInstall, labAppend, labNewTerm, labCall}, 3, tryFollower)
-	try(labStored.follower, labAppendMany, labAppendLarge)
+	rig.Sequences([]rigChange{rigAppend, rigNewTerm, rigOverwrite, rigCampaign, rigCall}, 4, tryFollower)
+	try(rigLeading(0, rigStored), rigReplicate, rigReplicate)
+	try(onlyVoter.follower, rigCampaign)
+	rig.Sequences([]rigChange{rigCompact, rigInstall, rigAppend, rigNewTerm, rigCall}, 3, tryFollower)
+	try(rigStored.follower, rigAppendMany, rigAppendLarge)
 }
 
-// labTrySaves submits a Save for each change. It completes the oldest Save at each labCall, and the rest at the end.
-func labTrySaves(t *lab.Trial, r *Raft, changes []labChange) {
-	labGiven(t, r)
+// rigTrySaves submits a Save for each change. It completes the oldest Save at each rigCall, and the rest at the end.
+func rigTrySaves(t *rig.Trial, r *Raft, changes []rigChange) {
+	rigGiven(t, r)
 	t.Given("All of that is on disk.")
 	var pending []Save
 	completeOldest := func() {
-		labTrySaved(t, r, pending)
+		rigTrySaved(t, r, pending)
 		pending = pending[1:]
 	}
 	for _, change := range changes {
@@ -243,15 +243,15 @@ func labTrySaves(t *lab.Trial, r *Raft, changes []labChange) {
 		}
 		r.takeSave()
 		pending = append(pending, r.effects.Save)
-		t.Given("%s It submits the Save %s.", text, labSaveText(r.effects.Save))
+		t.Given("%s It submits the Save %s.", text, rigSaveText(r.effects.Save))
 	}
 	for len(pending) > 0 {
 		completeOldest()
 	}
 }
 
-// labTrySaved completes the first of the pending Saves.
-func labTrySaved(t *lab.Trial, r *Raft, pending []Save) {
+// rigTrySaved completes the first of the pending Saves.
+func rigTrySaved(t *rig.Trial, r *Raft, pending []Save) {
 	s := pending[0]
 	// A solution may have changed truncationSeq, so look at the later Saves too.
 	truncates := func(later Save) bool { return later.TruncateFrom != 0 }
@@ -270,7 +270,7 @@ func labTrySaved(t *lab.Trial, r *Raft, pending []Save) {
 	t.See("durableSnapshot", r.disk.durableSnapshot,
 		"The disk has the snapshot of this Save. A Save without one leaves the earlier snapshot in place.")
 	const ownVote = "A candidate's own vote counts once the Save with its term is durable: r.countOwnVote(s)."
-	labSee(t, r, labReasons{
+	rigSee(t, r, rigReasons{
 		"durableIndex":   whyIndex,
 		"votes":          ownVote,
 		"role":           ownVote,

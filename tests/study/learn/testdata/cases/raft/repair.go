@@ -4,29 +4,29 @@ import (
 	"fmt"
 	"slices"
 
-	"dbdb/tests/study/learn/lab"
+	"dbdb/tests/study/learn/rig"
 )
 
 func init() {
-	lab.Register("conflict", labConflict)
-	lab.Register("backtrack", labBacktrack)
-	lab.Register("progressOf", labProgressOf)
-	lab.Register("majorityHas", labMajorityHas)
+	rig.Register("conflict", rigConflict)
+	rig.Register("backtrack", rigBacktrack)
+	rig.Register("progressOf", rigProgressOf)
+	rig.Register("majorityHas", rigMajorityHas)
 }
 
 // --- conflict ---
 
-func labConflict(c *lab.Cases) {
-	labServers(5, func(s labSetup) {
+func rigConflict(c *rig.Cases) {
+	rigServers(5, func(s rigSetup) {
 		s.term = 4
 		for prev := max(s.committed(), 1) + 1; int(prev) <= len(s.log)+2; prev++ {
-			c.Try(func(t *lab.Trial) { labTryConflict(t, s, prev) })
+			c.Try(func(t *rig.Trial) { rigTryConflict(t, s, prev) })
 		}
 	})
-	c.Try(func(t *lab.Trial) { labTryConflict(t, labSetup{log: labLongLog(2), term: 4}, labMany) })
+	c.Try(func(t *rig.Trial) { rigTryConflict(t, rigSetup{log: rigLongLog(2), term: 4}, rigMany) })
 }
 
-func labTryConflict(t *lab.Trial, s labSetup, prev Index) {
+func rigTryConflict(t *rig.Trial, s rigSetup, prev Index) {
 	r := s.follower()
 	expected := r.conflict(prev) // Outside t.Call, the reference runs.
 	isShort := prev > r.log.lastIndex()
@@ -38,7 +38,7 @@ func labTryConflict(t *lab.Trial, s labSetup, prev Index) {
 		whyIndex = "The log is too short. " +
 			"ConflictIndex is the index after its last entry: the first that the leader must send."
 	}
-	labGiven(t, r)
+	rigGiven(t, r)
 
 	var rep AppendEntriesReply
 	step := fmt.Sprintf("It rejects a request with PrevLogIndex %d: conflict(%[1]d).", prev)
@@ -51,53 +51,53 @@ func labTryConflict(t *lab.Trial, s labSetup, prev Index) {
 	mayNameBase := !isShort && s.base > 0 && r.log.baseTerm == expected.ConflictTerm
 	isRight := rep.ConflictIndex == expected.ConflictIndex || (mayNameBase && rep.ConflictIndex == s.base)
 	t.Allow("ConflictIndex", rep.ConflictIndex, isRight, whyIndex)
-	labSee(t, r, nil)
+	rigSee(t, r, nil)
 }
 
 // --- backtrack ---
 
-// labRejection describes a request that n2 has rejected, and the leader at the time when the rejection arrives.
-type labRejection struct {
-	logs  labPair
+// rigRejection describes a request that n2 has rejected, and the leader at the time when the rejection arrives.
+type rigRejection struct {
+	logs  rigPair
 	prev  Index // the request's PrevLogIndex
 	match Index // n2's matchIndex
 	base  Index // of the leader's log
 }
 
-// labRejections calls f with each pair of logs up to a length, and each PrevLogIndex that its follower rejects.
-func labRejections(longest int, f func(logs labPair, prev Index)) {
-	for _, logs := range labPairs(longest) {
+// rigRejections calls f with each pair of logs up to a length, and each PrevLogIndex that its follower rejects.
+func rigRejections(longest int, f func(logs rigPair, prev Index)) {
+	for _, logs := range rigPairs(longest) {
 		for prev := logs.common + 1; int(prev) <= len(logs.leader); prev++ {
 			f(logs, prev)
 		}
 	}
 }
 
-func labBacktrack(c *lab.Cases) {
-	try := func(rejection labRejection) {
-		c.Try(func(t *lab.Trial) { labTryBacktrack(t, rejection) })
+func rigBacktrack(c *rig.Cases) {
+	try := func(rejection rigRejection) {
+		c.Try(func(t *rig.Trial) { rigTryBacktrack(t, rejection) })
 	}
-	labRejections(4, func(logs labPair, prev Index) {
-		try(labRejection{logs: logs, prev: prev})
-		try(labRejection{logs: logs, prev: prev, match: logs.common})
+	rigRejections(4, func(logs rigPair, prev Index) {
+		try(rigRejection{logs: logs, prev: prev})
+		try(rigRejection{logs: logs, prev: prev, match: logs.common})
 	})
 	// n2 may have acknowledged more since it rejected the request.
-	labRejections(3, func(logs labPair, prev Index) {
-		try(labRejection{logs: logs, prev: prev, match: prev - 1})
-		try(labRejection{logs: logs, prev: prev, match: prev})
-		try(labRejection{logs: logs, prev: prev, match: prev + 1})
+	rigRejections(3, func(logs rigPair, prev Index) {
+		try(rigRejection{logs: logs, prev: prev, match: prev - 1})
+		try(rigRejection{logs: logs, prev: prev, match: prev})
+		try(rigRejection{logs: logs, prev: prev, match: prev + 1})
 	})
 	// The leader has taken a snapshot.
-	labRejections(3, func(logs labPair, prev Index) {
-		try(labRejection{logs: logs, prev: prev, base: prev - 1})
-		try(labRejection{logs: logs, prev: prev, base: prev})
-		try(labRejection{logs: logs, prev: prev, base: Index(len(logs.leader))})
+	rigRejections(3, func(logs rigPair, prev Index) {
+		try(rigRejection{logs: logs, prev: prev, base: prev - 1})
+		try(rigRejection{logs: logs, prev: prev, base: prev})
+		try(rigRejection{logs: logs, prev: prev, base: Index(len(logs.leader))})
 	})
 }
 
-func labTryBacktrack(t *lab.Trial, rejection labRejection) {
+func rigTryBacktrack(t *rig.Trial, rejection rigRejection) {
 	logs, prev, match := rejection.logs, rejection.prev, rejection.match
-	s := labSetup{log: logs.leader, term: labLast(logs.follower), base: rejection.base}
+	s := rigSetup{log: logs.leader, term: rigLast(logs.follower), base: rejection.base}
 	r := s.leader(1)
 	last := r.log.lastIndex()
 	if s.base > 0 { // The leader has committed its log with n3, and then taken the snapshot.
@@ -112,14 +112,14 @@ func labTryBacktrack(t *lab.Trial, rejection labRejection) {
 	r.advanceCommitIndex()
 
 	withNoop := append(slices.Clone(logs.leader), r.currentTerm)
-	a := labRequest{term: r.currentTerm, log: s.entries(withNoop), prev: prev, last: prev + 1}.args()
+	a := rigRequest{term: r.currentTerm, log: s.entries(withNoop), prev: prev, last: prev + 1}.args()
 	a.LeaderID = "n1"
-	follower := labSetup{log: logs.follower, term: r.currentTerm}.follower()
+	follower := rigSetup{log: logs.follower, term: r.currentTerm}.follower()
 	rep := follower.conflict(prev)
-	labGiven(t, r)
+	rigGiven(t, r)
 	t.Given("n2 had the log %s when it rejected a request with PrevLogIndex %d. "+
 		"For n2, matchIndex is now %d and nextIndex %d.",
-		labLog(follower), prev, match, p.nextIndex)
+		rigLog(follower), prev, match, p.nextIndex)
 
 	var next Index
 	step := fmt.Sprintf("The rejection arrives: ConflictTerm %d, ConflictIndex %d.",
@@ -140,31 +140,31 @@ func labTryBacktrack(t *lab.Trial, rejection labRejection) {
 	}
 	t.Allow("returns", next, next > match && next <= highest, because)
 	t.See("matchIndex", p.matchIndex, "A rejection acknowledges nothing, and takes nothing back.")
-	labSee(t, r, nil)
+	rigSee(t, r, nil)
 }
 
 // --- progressOf ---
 
-// labReply describes a reply to n1, which has won term 4.
-type labReply struct {
+// rigReply describes a reply to n1, which has won term 4.
+type rigReply struct {
 	from    NodeID
 	called  Term        // the term of the request
 	before  func(*Raft) // what happens before the reply arrives; may be nil
-	note    string      // tells the student what labGiven does not show; may be empty
+	note    string      // tells the student what rigGiven does not show; may be empty
 	because string
 }
 
-func labProgressOf(c *lab.Cases) {
-	try := func(reply labReply) {
-		c.Try(func(t *lab.Trial) { labTryProgressOf(t, reply) })
+func rigProgressOf(c *rig.Cases) {
+	try := func(reply rigReply) {
+		c.Try(func(t *rig.Trial) { rigTryProgressOf(t, reply) })
 	}
 
 	const current = "The request is of this leadership, so the reply counts. " +
 		"Return the pointer in r.leader.peers: the caller updates it."
-	try(labReply{from: "n2", called: 4, because: current})
-	try(labReply{
+	try(rigReply{from: "n2", called: 4, because: current})
+	try(rigReply{
 		from: "n3", called: 4,
-		before:  func(r *Raft) { labCommit(r, 4) },
+		before:  func(r *Raft) { rigCommit(r, 4) },
 		note:    "n3 has acknowledged index 4 before.",
 		because: current,
 	})
@@ -172,8 +172,8 @@ func labProgressOf(c *lab.Cases) {
 	const stale = "The request is of an earlier term. " +
 		"If another server has led in between, it may have overwritten those entries. " +
 		"So only the replies of the present term count."
-	try(labReply{from: "n2", called: 2, note: "It also led term 2.", because: stale})
-	try(labReply{from: "n2", called: 3, note: "It also led term 3.", because: stale})
+	try(rigReply{from: "n2", called: 2, note: "It also led term 2.", because: stale})
+	try(rigReply{from: "n2", called: 3, note: "It also led term 3.", because: stale})
 
 	const deposed = "Only a leader keeps nextIndex and matchIndex. A leader may step down even within its term."
 	learnOfTerm5 := func(r *Raft) { r.observeTerm(5) }
@@ -183,15 +183,15 @@ func labProgressOf(c *lab.Cases) {
 		r.becomeCandidate(false)
 	}
 	for _, event := range []func(*Raft){learnOfTerm5, stepDown, campaignAgain} {
-		try(labReply{from: "n2", called: 4, before: event, note: "It led term 4.", because: deposed})
+		try(rigReply{from: "n2", called: 4, before: event, note: "It led term 4.", because: deposed})
 	}
 
-	try(labReply{
+	try(rigReply{
 		from: "n4", called: 4,
 		note:    "n4 is no longer in r.leader.peers.",
 		because: "The leader keeps nothing about a server that has left the cluster.",
 	})
-	try(labReply{
+	try(rigReply{
 		from: "n2", called: 4,
 		before:  func(r *Raft) { r.leader.peers["n2"].lostEntries = true },
 		note:    "lostEntries is set for n2.",
@@ -201,10 +201,10 @@ func labProgressOf(c *lab.Cases) {
 	// The remaining cases use concepts of later chapters. They fail only a solution that ignores too many replies.
 	const anyPeer = "The reply of every peer in r.leader.peers counts, whatever its role and state, " +
 		"unless lostEntries is set. Otherwise replication to it stops."
-	three := labSetup{}.members()
-	addLearner := func(r *Raft) { labPropose(r, three.with(Member{ID: "n4"})) }
-	removeFollower := func(r *Raft) { labPropose(r, three.without("n3")) }
-	removeLeader := func(r *Raft) { labPropose(r, three.without("n1")) }
+	three := rigSetup{}.members()
+	addLearner := func(r *Raft) { rigPropose(r, three.with(Member{ID: "n4"})) }
+	removeFollower := func(r *Raft) { rigPropose(r, three.without("n3")) }
+	removeLeader := func(r *Raft) { rigPropose(r, three.without("n1")) }
 	sendSnapshot := func(r *Raft) {
 		r.matched(r.leader.peers["n3"], 4)
 		r.advanceCommitIndex()
@@ -214,16 +214,16 @@ func labProgressOf(c *lab.Cases) {
 		r.startSnapshot(r.leader.peers["n2"])
 	}
 	pause := func(r *Raft) { r.leader.peers["n2"].flow.paused = true }
-	try(labReply{from: "n4", called: 4, before: addLearner, because: anyPeer})
-	try(labReply{from: "n3", called: 4, before: removeFollower, because: anyPeer})
-	try(labReply{
+	try(rigReply{from: "n4", called: 4, before: addLearner, because: anyPeer})
+	try(rigReply{from: "n3", called: 4, before: removeFollower, because: anyPeer})
+	try(rigReply{
 		from: "n2", called: 4,
 		before:  removeLeader,
 		because: "A leader that removes itself leads until that entry is committed, which takes these replies.",
 	})
-	try(labReply{from: "n2", called: 4, before: sendSnapshot, note: "n2 is receiving a snapshot.", because: anyPeer})
-	try(labReply{from: "n2", called: 4, before: pause, note: "Sending to n2 is paused.", because: anyPeer})
-	try(labReply{
+	try(rigReply{from: "n2", called: 4, before: sendSnapshot, note: "n2 is receiving a snapshot.", because: anyPeer})
+	try(rigReply{from: "n2", called: 4, before: pause, note: "Sending to n2 is paused.", because: anyPeer})
+	try(rigReply{
 		from: "n2", called: 4,
 		before: func(r *Raft) { r.leader.transfer = &transfer{to: "n2"} },
 		note:   "r.leader.transfer is set.",
@@ -232,12 +232,12 @@ func labProgressOf(c *lab.Cases) {
 	})
 }
 
-func labTryProgressOf(t *lab.Trial, reply labReply) {
-	r := labSetup{log: []Term{1, 2, 3}}.leader(0)
+func rigTryProgressOf(t *rig.Trial, reply rigReply) {
+	r := rigSetup{log: []Term{1, 2, 3}}.leader(0)
 	if reply.before != nil {
 		reply.before(r)
 	}
-	labGiven(t, r)
+	rigGiven(t, r)
 	if reply.note != "" {
 		t.Given("%s", reply.note)
 	}
@@ -257,27 +257,27 @@ func labTryProgressOf(t *lab.Trial, reply labReply) {
 		result = "a progress that the leader does not keep"
 	}
 	t.See("returns", result, reply.because)
-	labSee(t, r, nil)
+	rigSee(t, r, nil)
 }
 
 // --- majorityHas ---
 
-func labMajorityHas(c *lab.Cases) {
-	labLeaders(func(s labCopies) {
-		c.Try(func(t *lab.Trial) {
+func rigMajorityHas(c *rig.Cases) {
+	rigLeaders(func(s rigCopies) {
+		c.Try(func(t *rig.Trial) {
 			r := s.start(t)
-			because := labMajorityReason(r)
+			because := rigMajorityReason(r)
 			for range 2 { // The second call exposes scratch space that keeps the values of the first.
 				var n Index
 				t.Call("majorityHas()", func() { n = r.majorityHas() })
 				t.See("returns", n, because)
 			}
-			labSee(t, r, nil)
+			rigSee(t, r, nil)
 		})
 	})
 }
 
-func labMajorityReason(r *Raft) string {
+func rigMajorityReason(r *Raft) string {
 	all := r.Configuration()
 	rule := fmt.Sprintf(
 		"The result is the highest index that at least %d of the %d voters have stored, whatever its term. "+
@@ -287,7 +287,7 @@ func labMajorityReason(r *Raft) string {
 	switch {
 	case r.disk.durableIndex < r.log.lastIndex():
 		return rule + " The leader's own copy counts only as far as it is on disk."
-	case labLeaving(r) != nobody:
+	case rigLeaving(r) != nobody:
 		return rule + " A removed server no longer counts, even before its removal is committed."
 	case all.Voters() < len(all.Members):
 		return rule + " Members that are not voters do not count, not even the leader."

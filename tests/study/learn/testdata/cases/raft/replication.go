@@ -5,52 +5,52 @@ import (
 	"slices"
 	"strings"
 
-	"dbdb/tests/study/learn/lab"
+	"dbdb/tests/study/learn/rig"
 )
 
 func init() {
-	lab.Register("appendAsLeader", labAppendAsLeader)
-	lab.Register("store", labStore)
-	lab.Register("matched", labMatched)
-	lab.Register("advanceCommitIndex", labAdvanceCommitIndex)
+	rig.Register("appendAsLeader", rigAppendAsLeader)
+	rig.Register("store", rigStore)
+	rig.Register("matched", rigMatched)
+	rig.Register("advanceCommitIndex", rigAdvanceCommitIndex)
 }
 
 // --- appendAsLeader ---
 
-func labAppendAsLeader(c *lab.Cases) {
-	labServers(3, func(s labSetup) {
-		c.Try(func(t *lab.Trial) {
+func rigAppendAsLeader(c *rig.Cases) {
+	rigServers(3, func(s rigSetup) {
+		c.Try(func(t *rig.Trial) {
 			r := s.leader(0)
-			labGiven(t, r)
+			rigGiven(t, r)
 			for _, command := range []string{"x=1", "x=1", "y=2"} {
 				step := "A client sends " + command + ": appendAsLeader(EntryCommand, data)."
 				t.Call(step, func() { r.appendAsLeader(EntryCommand, []byte(command)) })
-				labSeeNewEntry(t, r)
+				rigSeeNewEntry(t, r)
 			}
 		})
-		c.Try(func(t *lab.Trial) {
+		c.Try(func(t *rig.Trial) {
 			r := s.candidate()
-			labGiven(t, r)
+			rigGiven(t, r)
 			t.Call("It wins, and begins its term with appendAsLeader(EntryNoop, nil).", r.becomeLeader)
-			labSeeNewEntry(t, r)
+			rigSeeNewEntry(t, r)
 		})
 	})
-	c.Try(func(t *lab.Trial) {
-		r := labSetup{log: []Term{1}}.leader(labMany)
+	c.Try(func(t *rig.Trial) {
+		r := rigSetup{log: []Term{1}}.leader(rigMany)
 		command := make([]byte, 1<<20)
-		labGiven(t, r)
+		rigGiven(t, r)
 
 		t.Call("A client sends a command of 1 MiB.", func() { r.appendAsLeader(EntryCommand, command) })
 
 		last := r.log.entry(r.log.lastIndex())
 		t.See("last entry", fmt.Sprintf("has %d bytes", len(last.Data)),
 			"The entry carries all the data, however long it or the log is. The callers enforce the limits.")
-		labSee(t, r, nil)
+		rigSee(t, r, nil)
 	})
 }
 
-func labSeeNewEntry(t *lab.Trial, r *Raft) {
-	labSee(t, r, labReasons{
+func rigSeeNewEntry(t *rig.Trial, r *Raft) {
+	rigSee(t, r, rigReasons{
 		"log": "Leaders 2: append one entry, with the index after r.log.lastIndex() and the " +
 			"leader's currentTerm.",
 		"commitIndex": "An entry is committed only when a majority has stored it.",
@@ -62,58 +62,58 @@ func labSeeNewEntry(t *lab.Trial, r *Raft) {
 
 // --- store ---
 
-func labStore(c *lab.Cases) {
+func rigStore(c *rig.Cases) {
 	// tryRequests sends the pair's follower each part of the leader's log.
-	tryRequests := func(s labSetup, p labPair, leaderCommit Index) {
+	tryRequests := func(s rigSetup, p rigPair, leaderCommit Index) {
 		s.log, s.term = p.follower, p.term
-		leader := labSetup{log: p.leader, commit: leaderCommit, changes: s.changes}
-		if !labCanCoexist(s, leader) {
+		leader := rigSetup{log: p.leader, commit: leaderCommit, changes: s.changes}
+		if !rigCanCoexist(s, leader) {
 			return
 		}
 		log := s.entries(p.leader)
 		for prev := s.base; int(prev) <= len(log); prev++ {
 			for last := prev; int(last) <= len(log); last++ {
-				request := labRequest{term: p.term, log: log, prev: prev, last: last, commit: leaderCommit}
-				c.Try(func(t *lab.Trial) { labTryStore(t, s, request.args()) })
+				request := rigRequest{term: p.term, log: log, prev: prev, last: last, commit: leaderCommit}
+				c.Try(func(t *rig.Trial) { rigTryStore(t, s, request.args()) })
 			}
 		}
 	}
-	for _, p := range labPairs(3) {
-		tryRequests(labSetup{}, p, 0)
-		tryRequests(labSetup{}, p, p.commit)
-		tryRequests(labSetup{}, p, p.commit-1)
-		tryRequests(labSetup{commit: p.common}, p, p.commit)
-		tryRequests(labSetup{commit: p.common}, p, p.common-1)
+	for _, p := range rigPairs(3) {
+		tryRequests(rigSetup{}, p, 0)
+		tryRequests(rigSetup{}, p, p.commit)
+		tryRequests(rigSetup{}, p, p.commit-1)
+		tryRequests(rigSetup{commit: p.common}, p, p.commit)
+		tryRequests(rigSetup{commit: p.common}, p, p.common-1)
 	}
-	for _, p := range labPairs(4) {
+	for _, p := range rigPairs(4) {
 		if max(len(p.follower), len(p.leader)) == 4 {
-			tryRequests(labSetup{commit: 1}, p, p.commit)
+			tryRequests(rigSetup{commit: 1}, p, p.commit)
 		}
 	}
-	for _, p := range labPairs(3) {
-		tryRequests(labSetup{changes: []Index{3}}, p, p.commit)
+	for _, p := range rigPairs(3) {
+		tryRequests(rigSetup{changes: []Index{3}}, p, p.commit)
 	}
-	for _, p := range labPairs(4) {
+	for _, p := range rigPairs(4) {
 		if p.common == 2 {
-			tryRequests(labSetup{base: 2}, p, min(3, p.commit))
+			tryRequests(rigSetup{base: 2}, p, min(3, p.commit))
 		}
 	}
 
 	// Send a long request to a short log, a long conflicting log, and a log that lacks only the last entry.
-	long := labLongLog(3)
-	for _, log := range [][]Term{{1}, labLongLog(2), long[:labMany]} {
-		c.Try(func(t *lab.Trial) {
-			s := labSetup{log: log, term: 3}
-			request := labRequest{term: 3, log: s.entries(long), prev: 1, last: labMany + 1, commit: labMany + 1}
-			labTryStore(t, s, request.args())
+	long := rigLongLog(3)
+	for _, log := range [][]Term{{1}, rigLongLog(2), long[:rigMany]} {
+		c.Try(func(t *rig.Trial) {
+			s := rigSetup{log: log, term: 3}
+			request := rigRequest{term: 3, log: s.entries(long), prev: 1, last: rigMany + 1, commit: rigMany + 1}
+			rigTryStore(t, s, request.args())
 		})
 	}
 }
 
-func labTryStore(t *lab.Trial, s labSetup, a AppendEntriesArgs) {
+func rigTryStore(t *rig.Trial, s rigSetup, a AppendEntriesArgs) {
 	r := s.follower()
 	r.follow(a.Term, a.LeaderID)
-	why := labStoreReasons(r, a)
+	why := rigStoreReasons(r, a)
 	matches := r.log.matches(a.PrevLogIndex, a.PrevLogTerm)
 	conflictsAtPrev := !matches && a.PrevLogIndex <= r.log.lastIndex()
 	because := "The log has the entry at PrevLogIndex with PrevLogTerm, so the request succeeds, " +
@@ -122,28 +122,28 @@ func labTryStore(t *lab.Trial, s labSetup, a AppendEntriesArgs) {
 		because = "AppendEntries 2: reply false unless the log has an entry at PrevLogIndex whose term equals " +
 			"PrevLogTerm. Without this consistency check, logs with different histories would continue alike."
 	}
-	labGiven(t, r)
+	rigGiven(t, r)
 
 	var stored bool
-	step := "AppendEntries arrives: " + labRequestText(a) + "."
+	step := "AppendEntries arrives: " + rigRequestText(a) + "."
 	t.Call(step, func() { stored = r.store(a) })
 
 	t.See("returns", stored, because)
 	if conflictsAtPrev && r.log.lastIndex() == a.PrevLogIndex-1 {
 		// The entry at PrevLogIndex conflicts with the leader's, so it is safe to delete it already.
-		why["log"] = labIgnore
+		why["log"] = rigIgnore
 	}
-	labSee(t, r, why)
+	rigSee(t, r, why)
 }
 
-func labStoreReasons(r *Raft, a AppendEntriesArgs) labReasons {
+func rigStoreReasons(r *Raft, a AppendEntriesArgs) rigReasons {
 	if !r.log.matches(a.PrevLogIndex, a.PrevLogTerm) {
-		return labReasons{
+		return rigReasons{
 			"log":         "A rejected request adds nothing, and deletes nothing that may match the leader's log.",
 			"commitIndex": "A rejected request commits nothing: this log may differ from the leader's.",
 		}
 	}
-	why := labReasons{
+	why := rigReasons{
 		"deleted entries": "Do not delete and append again an entry that matches: " +
 			"it may be acknowledged, and a crash in between would lose it. " +
 			"Truncate at the first conflict only, with r.truncate.",
@@ -190,39 +190,39 @@ func labStoreReasons(r *Raft, a AppendEntriesArgs) labReasons {
 
 // --- matched ---
 
-// labAcknowledgements describes what a leader has sent to n2, and the successful replies that then arrive.
-type labAcknowledgements struct {
+// rigAcknowledgements describes what a leader has sent to n2, and the successful replies that then arrive.
+type rigAcknowledgements struct {
 	commands int     // after the leader's no-op
 	match    Index   // n2's matchIndex at the start
 	sent     Index   // the last entry sent to n2
 	replies  []Index // where the request of each reply ended
 }
 
-func labMatched(c *lab.Cases) {
-	try := func(s labAcknowledgements) {
-		c.Try(func(t *lab.Trial) { labTryMatched(t, s) })
+func rigMatched(c *rig.Cases) {
+	try := func(s rigAcknowledgements) {
+		c.Try(func(t *rig.Trial) { rigTryMatched(t, s) })
 	}
 	// A request that ends at the initial matchIndex is a heartbeat.
-	lab.Sequences([]Index{3, 4, 5, 2}, 3, func(replies []Index) {
+	rig.Sequences([]Index{3, 4, 5, 2}, 3, func(replies []Index) {
 		for sent := max(3, slices.Max(replies)); sent <= 6; sent++ {
-			try(labAcknowledgements{commands: 4, match: 2, sent: sent, replies: replies})
+			try(rigAcknowledgements{commands: 4, match: 2, sent: sent, replies: replies})
 		}
 	})
-	lab.Sequences([]Index{2, 0}, 2, func(replies []Index) {
-		try(labAcknowledgements{commands: 1, match: 0, sent: 2, replies: replies})
+	rig.Sequences([]Index{2, 0}, 2, func(replies []Index) {
+		try(rigAcknowledgements{commands: 1, match: 0, sent: 2, replies: replies})
 	})
-	try(labAcknowledgements{commands: labMany, match: 2, sent: labMany, replies: []Index{labMany, 3}})
+	try(rigAcknowledgements{commands: rigMany, match: 2, sent: rigMany, replies: []Index{rigMany, 3}})
 }
 
-// labTryMatched delivers the replies in sequence, so that each call starts from the state that the solution left.
-func labTryMatched(t *lab.Trial, s labAcknowledgements) {
-	r := labSetup{log: []Term{1}, voters: 5}.leader(s.commands)
+// rigTryMatched delivers the replies in sequence, so that each call starts from the state that the solution left.
+func rigTryMatched(t *rig.Trial, s rigAcknowledgements) {
+	r := rigSetup{log: []Term{1}, voters: 5}.leader(s.commands)
 	p := r.leader.peers["n2"]
 	p.matchIndex = s.match
 	p.nextIndex = s.sent + 1
 	t.Given("n1 is the leader, with the log %s. It has sent n2 the entries up to %d. "+
 		"For n2 it has matchIndex %d, nextIndex %d.",
-		labLog(r), s.sent, p.matchIndex, p.nextIndex)
+		rigLog(r), s.sent, p.matchIndex, p.nextIndex)
 	for _, last := range s.replies {
 		because := "A reply acknowledges exactly the entries of its request, up to last. " +
 			"Later entries may still be in flight or lost: counting them would commit what no majority has."
@@ -239,15 +239,15 @@ func labTryMatched(t *lab.Trial, s labAcknowledgements) {
 		t.Allow("nextIndex", p.nextIndex, isInRange,
 			"nextIndex must stay above matchIndex, even after an old reply, "+
 				"and must not skip entries that were never sent.")
-		labSee(t, r, nil)
+		rigSee(t, r, nil)
 	}
 }
 
 // --- advanceCommitIndex ---
 
-// labCopies describes a leader, and how much of its log each server has stored.
-type labCopies struct {
-	labSetup
+// rigCopies describes a leader, and how much of its log each server has stored.
+type rigCopies struct {
+	rigSetup
 	commands int     // after the leader's no-op
 	unsaved  Index   // entries that are not yet on the leader's disk
 	lost     bool    // n2 has lost entries since it acknowledged them
@@ -255,10 +255,10 @@ type labCopies struct {
 }
 
 // start returns the leader just after the newest reply. It has acted on all earlier replies.
-func (s labCopies) start(t *lab.Trial) *Raft {
+func (s rigCopies) start(t *rig.Trial) *Raft {
 	r := s.leader(s.commands)
 	r.disk.durableIndex -= s.unsaved
-	note := labIf(s.unsaved > 0, " (the rest is not on its disk yet)", "")
+	note := rigIf(s.unsaved > 0, " (the rest is not on its disk yet)", "")
 	words := []string{fmt.Sprintf("%d for itself%s", r.disk.durableIndex, note)}
 
 	var newest *progress // the peer that has acknowledged the most
@@ -271,7 +271,7 @@ func (s labCopies) start(t *lab.Trial) *Raft {
 		if p.matchIndex > acknowledged && !isLost {
 			newest, acknowledged = p, p.matchIndex
 		}
-		note := labIf(isLost, " (whose disk has since lost entries: lostEntries is set)", "")
+		note := rigIf(isLost, " (whose disk has since lost entries: lostEntries is set)", "")
 		words = append(words, fmt.Sprintf("%d for %s%s", p.matchIndex, m.ID, note))
 	}
 	if newest != nil { // Commit what the leader could commit before the newest reply.
@@ -282,13 +282,13 @@ func (s labCopies) start(t *lab.Trial) *Raft {
 	if s.lost {
 		r.leader.peers["n2"].lostEntries = true
 	}
-	labGiven(t, r)
+	rigGiven(t, r)
 	t.Given("matchIndex is %s.", strings.Join(words, ", "))
 	return r
 }
 
 // varyMatches calls f with each combination of matchIndexes, for a leader that has appended its no-op and one command.
-func (s labCopies) varyMatches(f func(labCopies)) {
+func (s rigCopies) varyMatches(f func(rigCopies)) {
 	s.commands = 1
 	noop := Index(len(s.log)) + 1
 	peers := len(s.members().Members) - 1
@@ -300,7 +300,7 @@ func (s labCopies) varyMatches(f func(labCopies)) {
 	if peers <= 2 && noop > 2 {
 		choices = append(choices, 1)
 	}
-	lab.Sequences(choices, peers, func(matches []Index) {
+	rig.Sequences(choices, peers, func(matches []Index) {
 		if len(matches) < peers {
 			return
 		}
@@ -313,10 +313,10 @@ func (s labCopies) varyMatches(f func(labCopies)) {
 	})
 }
 
-// labLeaders calls f with leaders whose followers have stored various prefixes of the log.
-func labLeaders(f func(labCopies)) {
+// rigLeaders calls f with leaders whose followers have stored various prefixes of the log.
+func rigLeaders(f func(rigCopies)) {
 	log := []Term{1, 2}
-	for _, s := range []labSetup{
+	for _, s := range []rigSetup{
 		{log: log, term: 3}, // As in Figure 8, the leader of term 3 may have an entry that can replace 2@2.
 		{log: []Term{1}},
 		{log: log},
@@ -327,19 +327,19 @@ func labLeaders(f func(labCopies)) {
 		{log: log, voters: 2},
 		{log: log, voters: 1},
 	} {
-		labCopies{labSetup: s}.varyMatches(f)
+		rigCopies{rigSetup: s}.varyMatches(f)
 	}
 
 	// The log is long.
-	f(labCopies{labSetup: labSetup{log: labLongLog(2)}, commands: labMany, matches: []Index{2 * labMany, 0}})
-	f(labCopies{labSetup: labSetup{log: log}, commands: labMany, matches: []Index{3, 0}})
+	f(rigCopies{rigSetup: rigSetup{log: rigLongLog(2)}, commands: rigMany, matches: []Index{2 * rigMany, 0}})
+	f(rigCopies{rigSetup: rigSetup{log: log}, commands: rigMany, matches: []Index{3, 0}})
 
 	// The leader's own disk is behind.
-	labCopies{labSetup: labSetup{log: log}, unsaved: 1}.varyMatches(f)
-	labCopies{labSetup: labSetup{log: log, voters: 1}, unsaved: 2}.varyMatches(f)
+	rigCopies{rigSetup: rigSetup{log: log}, unsaved: 1}.varyMatches(f)
+	rigCopies{rigSetup: rigSetup{log: log, voters: 1}, unsaved: 2}.varyMatches(f)
 
 	// The leader has a snapshot, or a server does not vote.
-	for _, s := range []labSetup{
+	for _, s := range []rigSetup{
 		{log: log, base: 2},
 		{log: log, learners: 2},
 		{log: log, voters: 2, learners: 1},
@@ -347,34 +347,34 @@ func labLeaders(f func(labCopies)) {
 		{log: log, voters: 2, outside: true},
 		{log: log, leaving: true},
 	} {
-		labCopies{labSetup: s}.varyMatches(f)
+		rigCopies{rigSetup: s}.varyMatches(f)
 	}
 
 	// A follower has lost entries.
 	for _, voters := range []int{3, 2, 4, 5} {
-		labCopies{labSetup: labSetup{log: log, voters: voters}, lost: true}.varyMatches(f)
+		rigCopies{rigSetup: rigSetup{log: log, voters: voters}, lost: true}.varyMatches(f)
 	}
 
 	// Each follower of the largest cluster has a different matchIndex.
-	largest := labCopies{labSetup: labSetup{log: log, voters: MaxMembers}, commands: MaxMembers}
+	largest := rigCopies{rigSetup: rigSetup{log: log, voters: MaxMembers}, commands: MaxMembers}
 	for k := range Index(MaxMembers - 1) {
 		largest.matches = append(largest.matches, 3+k)
 	}
 	f(largest)
 }
 
-func labAdvanceCommitIndex(c *lab.Cases) {
-	labLeaders(func(s labCopies) {
-		c.Try(func(t *lab.Trial) {
+func rigAdvanceCommitIndex(c *rig.Cases) {
+	rigLeaders(func(s rigCopies) {
+		c.Try(func(t *rig.Trial) {
 			r := s.start(t)
-			because := labCommitReason(r)
+			because := rigCommitReason(r)
 			t.Call("advanceCommitIndex()", r.advanceCommitIndex)
-			labSee(t, r, labReasons{"commitIndex": because})
+			rigSee(t, r, rigReasons{"commitIndex": because})
 		})
 	})
 }
 
-func labCommitReason(r *Raft) string {
+func rigCommitReason(r *Raft) string {
 	n := r.majorityHas()
 	switch {
 	case n <= r.commitIndex:

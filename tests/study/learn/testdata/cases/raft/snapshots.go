@@ -3,23 +3,23 @@ package raft
 import (
 	"fmt"
 
-	"dbdb/tests/study/learn/lab"
+	"dbdb/tests/study/learn/rig"
 )
 
 func init() {
-	lab.Register("aboveBase", labAboveBase)
-	lab.Register("installSnapshot", labInstallSnapshot)
-	lab.Register("installed", labInstalled)
+	rig.Register("aboveBase", rigAboveBase)
+	rig.Register("installSnapshot", rigInstallSnapshot)
+	rig.Register("installed", rigInstalled)
 }
 
 // --- aboveBase ---
 
-func labAboveBase(c *lab.Cases) {
-	try := func(s labSetup, request labRequest) {
-		c.Try(func(t *lab.Trial) { labTryAboveBase(t, s, request.args()) })
+func rigAboveBase(c *rig.Cases) {
+	try := func(s rigSetup, request rigRequest) {
+		c.Try(func(t *rig.Trial) { rigTryAboveBase(t, s, request.args()) })
 	}
-	for _, s := range []labSetup{{base: 2}, {base: 3}, {}, {base: 2, trailing: 2}} {
-		for _, p := range labPairs(4) {
+	for _, s := range []rigSetup{{base: 2}, {base: 3}, {}, {base: 2, trailing: 2}} {
+		for _, p := range rigPairs(4) {
 			if p.common < s.base+s.trailing {
 				continue // A snapshot covers only committed entries, which the leader has too.
 			}
@@ -30,21 +30,21 @@ func labAboveBase(c *lab.Cases) {
 			log := s.entries(p.leader)
 			for prev := range Index(len(log) + 1) {
 				for last := prev; int(last) <= len(log); last++ {
-					try(s, labRequest{term: p.term, log: log, prev: prev, last: last, commit: p.commit})
+					try(s, rigRequest{term: p.term, log: log, prev: prev, last: last, commit: p.commit})
 				}
 			}
 		}
 	}
-	long := labLongLog(2)
-	for _, base := range []Index{2, labMany} {
-		s := labSetup{log: long[:base], base: base}
-		try(s, labRequest{term: 2, log: s.entries(long), prev: 1, last: labMany + 1, commit: labMany + 1})
+	long := rigLongLog(2)
+	for _, base := range []Index{2, rigMany} {
+		s := rigSetup{log: long[:base], base: base}
+		try(s, rigRequest{term: 2, log: s.entries(long), prev: 1, last: rigMany + 1, commit: rigMany + 1})
 	}
 }
 
-// labTryAboveBase observes the whole RPC, because a request that the snapshot covers has several valid results.
+// rigTryAboveBase observes the whole RPC, because a request that the snapshot covers has several valid results.
 // Each trial needs its own a.Entries, as a solution may overwrite them.
-func labTryAboveBase(t *lab.Trial, s labSetup, a AppendEntriesArgs) {
+func rigTryAboveBase(t *rig.Trial, s rigSetup, a AppendEntriesArgs) {
 	r := s.follower()
 	because := "The request begins at or after r.log.base, so it must pass unchanged, " +
 		"and the consistency check decides."
@@ -57,45 +57,45 @@ func labTryAboveBase(t *lab.Trial, s labSetup, a AppendEntriesArgs) {
 			"and move both PrevLogIndex and PrevLogTerm to the last one dropped. " +
 			"A rejection would make the leader send ever earlier entries, and a success must store the rest."
 	}
-	labGiven(t, r)
+	rigGiven(t, r)
 
 	var rep AppendEntriesReply
-	step := "AppendEntries arrives, and passes through aboveBase: " + labRequestText(a) + "."
+	step := "AppendEntries arrives, and passes through aboveBase: " + rigRequestText(a) + "."
 	t.Call(step, func() { rep = r.HandleAppendEntries(a) })
 
-	t.See("reply", labIf(rep.Success, "succeeds", "rejects"), because)
-	labSee(t, r, labReasons{
+	t.See("reply", rigIf(rep.Success, "succeeds", "rejects"), because)
+	rigSee(t, r, rigReasons{
 		"log":         because,
 		"commitIndex": "Keep the other fields of the request, such as LeaderCommit.",
 	})
-	t.See("the leader's request", labRequestText(a),
+	t.See("the leader's request", rigRequestText(a),
 		"The entries are shared with the sender. Reslice them, but do not overwrite them.")
 }
 
 // --- installSnapshot ---
 
-func labInstallSnapshot(c *lab.Cases) {
-	try := func(s labSetup, covered []Term) {
-		c.Try(func(t *lab.Trial) {
-			snapshot := labSnapshot(s.entries(covered))
-			labTryInstall(t, s.follower(), snapshot)
+func rigInstallSnapshot(c *rig.Cases) {
+	try := func(s rigSetup, covered []Term) {
+		c.Try(func(t *rig.Trial) {
+			snapshot := rigSnapshot(s.entries(covered))
+			rigTryInstall(t, s.follower(), snapshot)
 		})
 	}
 	// trySnapshots sends a snapshot of the leader's whole log. A follower that has committed more than
 	// two entries first gets an old snapshot, which ends at index 2.
-	trySnapshots := func(s labSetup, leaderLog []Term) {
+	trySnapshots := func(s rigSetup, leaderLog []Term) {
 		for end := Index(2); int(end) <= len(leaderLog); end++ {
 			isWhole := int(end) == len(leaderLog)
 			isOld := end == 2 && s.commit+s.base > 2
-			leader := labSetup{log: leaderLog, base: end, changes: s.changes}
-			if (isWhole || isOld) && labCanCoexist(s, leader) {
+			leader := rigSetup{log: leaderLog, base: end, changes: s.changes}
+			if (isWhole || isOld) && rigCanCoexist(s, leader) {
 				try(s, leaderLog[:end])
 			}
 		}
 	}
 	for _, changes := range [][]Index{nil, {3}} {
-		for _, p := range labPairs(4) {
-			for _, s := range []labSetup{
+		for _, p := range rigPairs(4) {
+			for _, s := range []rigSetup{
 				{commit: 1},
 				{commit: p.common},
 				{base: p.common},
@@ -108,15 +108,15 @@ func labInstallSnapshot(c *lab.Cases) {
 			}
 		}
 	}
-	try(labSetup{log: labLongLog(2)}, []Term{1, 2})
-	try(labSetup{log: labLongLog(2), term: 3}, []Term{1, 3})
+	try(rigSetup{log: rigLongLog(2)}, []Term{1, 2})
+	try(rigSetup{log: rigLongLog(2), term: 3}, []Term{1, 3})
 }
 
-func labTryInstall(t *lab.Trial, r *Raft, snapshot Snapshot) {
+func rigTryInstall(t *rig.Trial, r *Raft, snapshot Snapshot) {
 	oldCommit := r.commitIndex
 	discardsLog := snapshot.Index > oldCommit && !r.log.matches(snapshot.Index, snapshot.Term)
-	why := labInstallReasons(r, snapshot)
-	labGiven(t, r)
+	why := rigInstallReasons(r, snapshot)
+	rigGiven(t, r)
 
 	var installed bool
 	step := fmt.Sprintf("The leader's snapshot through %d@%d is complete: installSnapshot(s).",
@@ -124,11 +124,11 @@ func labTryInstall(t *lab.Trial, r *Raft, snapshot Snapshot) {
 	t.Call(step, func() { installed = r.installSnapshot(snapshot) })
 
 	t.See("returns", installed, why["returns"])
-	labSee(t, r, why)
+	rigSee(t, r, why)
 	t.See("r.snapshot", fmt.Sprintf("%d@%d", r.snapshot.Index, r.snapshot.Term), why["r.snapshot"])
 	if discardsLog {
 		oldSavesCount := r.disk.truncationSeq == 0
-		durable := fmt.Sprint(r.disk.durableIndex, labIf(oldSavesCount, ", and Saves in flight still count", ""))
+		durable := fmt.Sprint(r.disk.durableIndex, rigIf(oldSavesCount, ", and Saves in flight still count", ""))
 		isRight := r.disk.durableIndex <= oldCommit && !oldSavesCount
 		t.Allow("durableIndex", durable, isRight,
 			"The disk still has the discarded log, which is only known to be right up to the old commitIndex. "+
@@ -136,12 +136,12 @@ func labTryInstall(t *lab.Trial, r *Raft, snapshot Snapshot) {
 	}
 }
 
-// labInstallReasons explains the result, and the server's state after the snapshot has arrived.
-func labInstallReasons(r *Raft, snapshot Snapshot) labReasons {
+// rigInstallReasons explains the result, and the server's state after the snapshot has arrived.
+func rigInstallReasons(r *Raft, snapshot Snapshot) rigReasons {
 	if snapshot.Index <= r.commitIndex {
 		const old = "This snapshot is old: the server has already committed all that it covers. " +
 			"Installing it would roll the state machine back, or apply entries twice. Change nothing."
-		return labReasons{
+		return rigReasons{
 			"returns":        old,
 			"log":            old,
 			"commitIndex":    old,
@@ -152,7 +152,7 @@ func labInstallReasons(r *Raft, snapshot Snapshot) labReasons {
 		}
 	}
 	const moves = "Rule 8: the state machine is now at the snapshot's index, so commitIndex and lastApplied are too."
-	why := labReasons{
+	why := rigReasons{
 		"returns":     "The snapshot goes beyond commitIndex, so it is installed.",
 		"commitIndex": moves,
 		"lastApplied": moves,
@@ -168,23 +168,23 @@ func labInstallReasons(r *Raft, snapshot Snapshot) labReasons {
 	} else {
 		why["log"] = "Rule 7: the log lacks the snapshot's last entry, by index and term. " +
 			"Its other entries may conflict with the snapshot, so discard it all."
-		why["bookkeeping"] = labIgnore // labTryInstall says more precisely what can be out of date.
+		why["bookkeeping"] = rigIgnore // rigTryInstall says more precisely what can be out of date.
 	}
 	return why
 }
 
 // --- installed ---
 
-func labInstalled(c *lab.Cases) {
-	for _, s := range []labSetup{{base: 3}, {base: 4}, {base: 3, commit: 5}, {base: 2, trailing: 1}} {
+func rigInstalled(c *rig.Cases) {
+	for _, s := range []rigSetup{{base: 3}, {base: 4}, {base: 3, commit: 5}, {base: 2, trailing: 1}} {
 		s.log = []Term{1, 2, 2, 3, 3}
 		for match := range min(s.base, 3) {
-			c.Try(func(t *lab.Trial) { labTryInstalled(t, s.leader(1), match) })
+			c.Try(func(t *rig.Trial) { rigTryInstalled(t, s.leader(1), match) })
 		}
 	}
 }
 
-func labTryInstalled(t *lab.Trial, r *Raft, match Index) {
+func rigTryInstalled(t *rig.Trial, r *Raft, match Index) {
 	p := r.leader.peers["n2"]
 	r.probeFrom(p, match+1)
 	p.matchIndex = match
@@ -196,7 +196,7 @@ func labTryInstalled(t *lab.Trial, r *Raft, match Index) {
 		LastIncludedTerm:  2,
 		Session:           p.epoch,
 	}
-	labGiven(t, r)
+	rigGiven(t, r)
 	t.Given("For n2 it has matchIndex %d, nextIndex %d. It sent n2 a snapshot through index 3.",
 		p.matchIndex, p.nextIndex)
 
@@ -206,7 +206,7 @@ func labTryInstalled(t *lab.Trial, r *Raft, match Index) {
 		"The follower has exactly what the snapshot in the request covers. "+
 			"The leader's log, its commitIndex and even its newest snapshot may go further.")
 	t.See("nextIndex", p.nextIndex, "Replication continues with the entry after the snapshot.")
-	t.See("p.snapshot", labIf(p.snapshot == nil, "is nil", "is set"),
+	t.See("p.snapshot", rigIf(p.snapshot == nil, "is nil", "is set"),
 		"The transfer is over. While p.snapshot is set, the leader treats the follower as receiving it.")
-	labSee(t, r, nil)
+	rigSee(t, r, nil)
 }

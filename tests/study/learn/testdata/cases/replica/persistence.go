@@ -6,13 +6,13 @@ import (
 	"slices"
 
 	"dbdb/raft"
-	"dbdb/tests/study/learn/lab"
+	"dbdb/tests/study/learn/rig"
 )
 
-func init() { lab.Register("save", labSave) }
+func init() { rig.Register("save", rigSave) }
 
-// labWorld is the disk and the network of a replica.
-type labWorld struct {
+// rigWorld is the disk and the network of a replica.
+type rigWorld struct {
 	Transport
 	submitted []uint64      // the Seq of each Save
 	pending   []func(error) // their callbacks
@@ -21,44 +21,44 @@ type labWorld struct {
 	failed    bool
 }
 
-func (w *labWorld) IntN(int) int                 { return 0 }
-func (w *labWorld) Configure(raft.Configuration) {}
+func (w *rigWorld) IntN(int) int                 { return 0 }
+func (w *rigWorld) Configure(raft.Configuration) {}
 
-func (w *labWorld) Save(s raft.Save, done func(error)) {
+func (w *rigWorld) Save(s raft.Save, done func(error)) {
 	w.submitted = append(w.submitted, s.Seq)
 	w.pending = append(w.pending, done)
 	w.entries += len(s.Entries)
 }
 
-func (w *labWorld) RequestVote(to raft.NodeID, _ raft.RequestVoteArgs, _ func(raft.RequestVoteReply, error)) {
+func (w *rigWorld) RequestVote(to raft.NodeID, _ raft.RequestVoteArgs, _ func(raft.RequestVoteReply, error)) {
 	w.left = append(w.left, string(to))
 }
 
-type labEvent int
+type rigEvent int
 
 const (
-	labBatchWithSave labEvent = iota
-	labBatchWithoutSave
-	labDurable
-	labSilentSave // a Save without messages
-	labTermSave   // a Save without entries
-	labDiskError
+	rigBatchWithSave rigEvent = iota
+	rigBatchWithoutSave
+	rigDurable
+	rigSilentSave // a Save without messages
+	rigTermSave   // a Save without entries
+	rigDiskError
 )
 
-func labSave(c *lab.Cases) {
-	try := func(events []labEvent) {
-		c.Try(func(t *lab.Trial) { labTrySave(t, events) })
+func rigSave(c *rig.Cases) {
+	try := func(events []rigEvent) {
+		c.Try(func(t *rig.Trial) { rigTrySave(t, events) })
 	}
-	lab.Sequences([]labEvent{labBatchWithSave, labBatchWithoutSave, labDurable}, 5, try)
-	lab.Sequences([]labEvent{labBatchWithSave, labBatchWithoutSave, labSilentSave, labTermSave, labDiskError}, 3, try)
-	c.Try(func(t *lab.Trial) { labTryLoad(t, 2, labMany) })
-	c.Try(func(t *lab.Trial) { labTryLoad(t, labMany, 2) })
+	rig.Sequences([]rigEvent{rigBatchWithSave, rigBatchWithoutSave, rigDurable}, 5, try)
+	rig.Sequences([]rigEvent{rigBatchWithSave, rigBatchWithoutSave, rigSilentSave, rigTermSave, rigDiskError}, 3, try)
+	c.Try(func(t *rig.Trial) { rigTryLoad(t, 2, rigMany) })
+	c.Try(func(t *rig.Trial) { rigTryLoad(t, rigMany, 2) })
 }
 
-// labMany is large enough to expose a hidden limit in a solution.
-const labMany = 5000
+// rigMany is large enough to expose a hidden limit in a solution.
+const rigMany = 5000
 
-func (w *labWorld) replica() *Replica {
+func (w *rigWorld) replica() *Replica {
 	cfg := Config{
 		Raft:      raft.Config{ID: "n1", Rand: w},
 		Disk:      w,
@@ -68,11 +68,11 @@ func (w *labWorld) replica() *Replica {
 	return New(cfg, raft.Restored{})
 }
 
-// labTryLoad ends several batches while the disk is busy. size is the number of entries, replies and calls in each.
-func labTryLoad(t *lab.Trial, batches, size int) {
+// rigTryLoad ends several batches while the disk is busy. size is the number of entries, replies and calls in each.
+func rigTryLoad(t *rig.Trial, batches, size int) {
 	const because = "Each Save goes to the disk whole, and all messages wait for it, however many Saves, " +
 		"entries and messages there are."
-	w := &labWorld{}
+	w := &rigWorld{}
 	p := w.replica()
 	endBatch := func(s raft.Save) {
 		var calls []raft.Call
@@ -110,20 +110,20 @@ func labTryLoad(t *lab.Trial, batches, size int) {
 	see()
 }
 
-// labTrySave plays the events, and then lets up to three more Saves become durable. It stops at an impossible event.
-func labTrySave(t *lab.Trial, events []labEvent) {
-	w := &labWorld{}
+// rigTrySave plays the events, and then lets up to three more Saves become durable. It stops at an impossible event.
+func rigTrySave(t *rig.Trial, events []rigEvent) {
+	w := &rigWorld{}
 	p := w.replica()
 	seq := uint64(0)
-	events = append(slices.Clone(events), labDurable, labDurable, labDurable)
+	events = append(slices.Clone(events), rigDurable, rigDurable, rigDurable)
 	for k, event := range events {
-		endsSave := event == labDurable || event == labDiskError
+		endsSave := event == rigDurable || event == rigDiskError
 		if w.failed || (endsSave && len(w.pending) == 0) {
 			return
 		}
 		var because string
 		switch event {
-		case labDurable:
+		case rigDurable:
 			because = "Each reply and call leaves exactly once, " +
 				"as soon as the Save of its batch and all earlier Saves are durable."
 			oldest := len(w.submitted) - len(w.pending) + 1
@@ -131,11 +131,11 @@ func labTrySave(t *lab.Trial, events []labEvent) {
 			t.Call(step, func() { w.pending[0](nil) })
 			w.pending = w.pending[1:]
 
-		case labDiskError:
+		case rigDiskError:
 			because = "After a disk error nothing is durable, so nothing may leave. Pass the error to p.saved."
 			t.Call("The disk reports an error.", func() { w.pending[0](errors.New("disk error")) })
 
-		case labBatchWithoutSave:
+		case rigBatchWithoutSave:
 			because = "No Save is in flight, so there is nothing to wait for: the reply and the call leave now, once."
 			if len(w.pending) > 0 {
 				because = "This batch changed nothing, but its reply may promise what an earlier Save is still " +
@@ -145,17 +145,17 @@ func labTrySave(t *lab.Trial, events []labEvent) {
 			step := fmt.Sprintf("A batch ends with reply %d, call %[1]d and no Save.", k+1)
 			t.Call(step, func() { p.save(raft.Save{}, calls) })
 
-		case labBatchWithSave, labSilentSave, labTermSave:
+		case rigBatchWithSave, rigSilentSave, rigTermSave:
 			because = `"Updated on stable storage before responding to RPCs" (Figure 2): ` +
 				"neither the replies nor the calls of a batch may leave before its Save is durable."
 			seq++
 			s := raft.Save{Seq: seq, Term: 1}
-			if event != labTermSave {
+			if event != rigTermSave {
 				s.Entries = []raft.Entry{{Index: raft.Index(seq), Term: 1}}
 			}
 			var calls []raft.Call
 			messages := "no messages"
-			if event != labSilentSave {
+			if event != rigSilentSave {
 				calls = w.messages(p, k+1)
 				messages = fmt.Sprintf("reply %d, call %[1]d", k+1)
 			}
@@ -176,7 +176,7 @@ func labTrySave(t *lab.Trial, events []labEvent) {
 }
 
 // messages adds a reply to the batch, and returns a call. Each records its number in w.left when it leaves.
-func (w *labWorld) messages(p *Replica, number int) []raft.Call {
+func (w *rigWorld) messages(p *Replica, number int) []raft.Call {
 	reply := func() { w.left = append(w.left, fmt.Sprint("reply ", number)) }
 	p.replies = append(p.replies, reply)
 	call := raft.Call{To: raft.NodeID(fmt.Sprint("call ", number)), RequestVote: &raft.RequestVoteArgs{}}

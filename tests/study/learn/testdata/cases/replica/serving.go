@@ -6,18 +6,18 @@ import (
 	"strings"
 
 	"dbdb/raft"
-	"dbdb/tests/study/learn/lab"
+	"dbdb/tests/study/learn/rig"
 )
 
-func init() { lab.Register("applied", labApplied) }
+func init() { rig.Register("applied", rigApplied) }
 
-// labWaiterTerm is the term of all waiters: a server fails its waiters before it leads another term.
+// rigWaiterTerm is the term of all waiters: a server fails its waiters before it leads another term.
 // Its no-op is at index 3, so its clients wait for index 4 or later.
-const labWaiterTerm raft.Term = 3
+const rigWaiterTerm raft.Term = 3
 
-func labApplied(c *lab.Cases) {
+func rigApplied(c *rig.Cases) {
 	try := func(waitFor []raft.Index, entries ...raft.Entry) {
-		c.Try(func(t *lab.Trial) { labTryApplied(t, waitFor, entries) })
+		c.Try(func(t *rig.Trial) { rigTryApplied(t, waitFor, entries) })
 	}
 	command := func(index raft.Index, term raft.Term) raft.Entry {
 		return raft.Entry{Index: index, Term: term, Kind: raft.EntryCommand, Data: []byte("x=1")}
@@ -49,20 +49,20 @@ func labApplied(c *lab.Cases) {
 	try([]raft.Index{4, 5, 6}, snapshot(5), command(6, 3))
 
 	var many []raft.Index
-	for k := range raft.Index(labMany) {
+	for k := range raft.Index(rigMany) {
 		many = append(many, 4+k)
 	}
-	try(many, command(4, 3), snapshot(labMany))
+	try(many, command(4, 3), snapshot(rigMany))
 	try([]raft.Index{1<<32 + 4}, command(1<<32+3, 3), noop(1<<32+4, 1<<32+3))
 }
 
-// labClient records the answers that a waiter gets.
-type labClient struct {
+// rigClient records the answers that a waiter gets.
+type rigClient struct {
 	index   raft.Index
 	answers []string
 }
 
-func (c *labClient) done(result Result, err error) {
+func (c *rigClient) done(result Result, err error) {
 	answer := fmt.Sprintf("the result %q of %d@%d", result.Value, result.Index, result.Term)
 	if err != nil {
 		answer = fmt.Sprintf("the error %q", err)
@@ -70,32 +70,32 @@ func (c *labClient) done(result Result, err error) {
 	c.answers = append(c.answers, answer)
 }
 
-func (c *labClient) String() string {
+func (c *rigClient) String() string {
 	if len(c.answers) == 0 {
 		return "has no answer"
 	}
 	return "got " + strings.Join(c.answers, ", and then ")
 }
 
-func labTryApplied(t *lab.Trial, waitFor []raft.Index, entries []raft.Entry) {
+func rigTryApplied(t *rig.Trial, waitFor []raft.Index, entries []raft.Entry) {
 	var w waiters
-	var clients []*labClient
+	var clients []*rigClient
 	for _, index := range waitFor {
-		client := &labClient{index: index}
+		client := &rigClient{index: index}
 		clients = append(clients, client)
-		w.add(index, labWaiterTerm, client.done)
+		w.add(index, rigWaiterTerm, client.done)
 	}
-	t.Given("%s", labDescribeWaiters(waitFor))
+	t.Given("%s", rigDescribeWaiters(waitFor))
 	for _, e := range entries {
 		var value []byte
 		if e.Kind == raft.EntryCommand {
 			value = fmt.Appendf(nil, "value %d", e.Index)
 		}
-		t.Call(labDescribeApplied(e, value), func() { w.applied(e, value) })
+		t.Call(rigDescribeApplied(e, value), func() { w.applied(e, value) })
 		waiting := 0
 		for k, client := range clients {
-			if k < labEndClients || k >= len(clients)-labEndClients {
-				labSeeClient(t, fmt.Sprint("client ", k+1), client, e)
+			if k < rigEndClients || k >= len(clients)-rigEndClients {
+				rigSeeClient(t, fmt.Sprint("client ", k+1), client, e)
 			}
 			if client.index > e.Index && len(client.answers) == 0 {
 				waiting++
@@ -107,16 +107,16 @@ func labTryApplied(t *lab.Trial, waitFor []raft.Index, entries []raft.Entry) {
 	}
 }
 
-// labEndClients is how many clients are observed at each end of a long queue.
-const labEndClients = 10
+// rigEndClients is how many clients are observed at each end of a long queue.
+const rigEndClients = 10
 
-func labSeeClient(t *lab.Trial, name string, client *labClient, e raft.Entry) {
+func rigSeeClient(t *rig.Trial, name string, client *rigClient, e raft.Entry) {
 	because := "This entry is the client's own, so the client gets its index, its term and the value, once. " +
 		"So does every other client that waits for this entry."
 	switch {
-	case client.index > e.Index && e.Term > labWaiterTerm:
+	case client.index > e.Index && e.Term > rigWaiterTerm:
 		// The client's entry can no longer be committed, so a solution may already say so.
-		failed := &labClient{}
+		failed := &rigClient{}
 		failed.done(Result{}, raft.ErrOutcomeUnknown)
 		waitsOrFailed := len(client.answers) == 0 || slices.Equal(client.answers, failed.answers)
 		t.Allow(name, client, waitsOrFailed, "The client's index has not been reached, so there is no result for it.")
@@ -128,18 +128,18 @@ func labSeeClient(t *lab.Trial, name string, client *labClient, e raft.Entry) {
 			"It does not show whose entry was there: the client gets raft.ErrOutcomeUnknown, once."
 	case client.index < e.Index:
 		because = "This client has had its answer. Each client is answered once."
-	case e.Term != labWaiterTerm:
+	case e.Term != rigWaiterTerm:
 		because = fmt.Sprintf(
 			"Another leader has overwritten index %d: the client's entry had term %d, and this one has term %d. "+
 				"Only index and term together identify an entry (§5.3). "+
 				"A result would acknowledge a write that was lost, and silence would leave the client waiting. "+
 				"It gets raft.ErrOutcomeUnknown.",
-			e.Index, labWaiterTerm, e.Term)
+			e.Index, rigWaiterTerm, e.Term)
 	}
 	t.See(name, client, because)
 }
 
-func labDescribeWaiters(waitFor []raft.Index) string {
+func rigDescribeWaiters(waitFor []raft.Index) string {
 	n := len(waitFor)
 	if n == 0 {
 		return "n1 is a follower, and no client waits."
@@ -148,15 +148,15 @@ func labDescribeWaiters(waitFor []raft.Index) string {
 	switch {
 	case n == 1:
 		requests = fmt.Sprintf("the request of client 1 at index %d", waitFor[0])
-	case n > labEndClients:
+	case n > rigEndClients:
 		requests = fmt.Sprintf("the requests of %d clients, at the indexes %d to %d", n, waitFor[0], waitFor[n-1])
 	default:
 		requests = fmt.Sprintf("the requests of %d clients, which wait for the indexes %v", n, waitFor)
 	}
-	return fmt.Sprintf("As the leader of term %d, n1 has appended %s.", labWaiterTerm, requests)
+	return fmt.Sprintf("As the leader of term %d, n1 has appended %s.", rigWaiterTerm, requests)
 }
 
-func labDescribeApplied(e raft.Entry, value []byte) string {
+func rigDescribeApplied(e raft.Entry, value []byte) string {
 	switch {
 	case e.Term == 0:
 		return fmt.Sprintf(

@@ -1,4 +1,4 @@
-package lab
+package rig
 
 // maxDifferences limits the differences in a finding. Further differences usually have the same cause.
 const maxDifferences = 3

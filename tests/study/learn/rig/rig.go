@@ -1,15 +1,15 @@
-// Package lab connects the judge of tests/study/learn with the code that it judges. In the judge's build,
+// Package rig is the test rig that connects the course's judge with the code that it judges. In the judge's build,
 // each exercise calls one of several solutions, and its package registers direct cases here. Package
-// raft imports lab in that build, so lab imports nothing of this module.
+// raft imports rig in that build, so rig imports nothing of this module.
 //
-//   - lab.go: switching between the solutions of an exercise.
+//   - rig.go: switching between the solutions of an exercise.
 //   - job.go: what the judge asks of the runner, and the runner's response.
 //   - cases.go: running the direct cases of an exercise.
 //   - trial.go: what a case does and observes.
 //   - compare.go: comparing a solution's trial with the reference's.
 //   - steps.go: the steps so far, for the runner's watchdog.
 //   - output.go and panics.go: what a student's code prints, and why it panics.
-package lab
+package rig
 
 // The solutions of an exercise have numbers. Any variants from the judge's tests follow these two.
 const (
