@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The commands of the counter's page make a program of another module, with the packages of a git repository.
+// The commands of the client's page make a program of another module, with the packages of a git repository.
 // Then it counts on three servers, also when one of them is killed.
 func TestHistoricPackagesWorkInOtherModules(t *testing.T) {
 	main := readFile(t, "../study/counter/main.go")
@@ -90,7 +90,7 @@ func TestHistoricClientWorksInOtherModules(t *testing.T) {
 	assert.NotContains(t, modules, "indirect", "the client pulls in other modules")
 }
 
-// buildOutside builds the files as app/counter, with the commands of the counter's page and a git URL for HEAD.
+// buildOutside builds the files as app/counter, with the commands of the client's page and a git URL for HEAD.
 func buildOutside(t *testing.T, files map[string]string) (app string) {
 	requireCommit(t, "HEAD")
 	dir := t.TempDir()
@@ -101,7 +101,7 @@ func buildOutside(t *testing.T, files map[string]string) (app string) {
 		testkit.WriteFile(t, filepath.Join(app, name), text)
 	}
 
-	commands := "go mod init " + excerpt(t, "../study/counter/README.md", "```bash\ngo mod init ", "```")
+	commands := "go mod init " + excerpt(t, "../../httpapi/client/README.md", "```bash\ngo mod init ", "```") + "go build -o counter"
 	branch := shell(t, "git", "rev-parse", "--abbrev-ref", "HEAD")
 	if strings.TrimSpace(branch) != "main" {
 		shell(t, "git", "-C", filepath.Join(dir, "x/dbdb.git"), "branch", "-f", "main", "HEAD")

@@ -42,16 +42,20 @@ lint() { lintian --fail-on error "$deb"; }
 
 # go_install runs the manual's commands against a module proxy in a directory, which serves HEAD.
 go_install() {
-	local repo=example.com/you/dbdb version=v0.0.0-20260101000000-0123456789ab
+	local repo=git.example.com/x/dbdb.git version=v0.0.0-20260101000000-0123456789ab
 	local dir=$work/proxy/$repo/@v downloads
 	downloads=$(go env GOMODCACHE)/cache/download
 	mkdir -p "$dir"
 	echo "{\"Version\": \"$version\"}" | tee "$dir/main.info" >"$dir/$version.info"
 	cp go.mod "$dir/$version.mod"
 	git archive --format zip --prefix "$repo@$version/" -o "$dir/$version.zip" HEAD go.mod go.sum cmd httpapi kvstore raft rpc
-	grep -A 2 '^cd .*mktemp' cmd/dbdb/docs/deployment.md |
-		TMPDIR=$work REPO=$repo GOBIN=$work GOPROXY=file://$work/proxy,file://$downloads GOSUMDB=off \
-			GOMODCACHE=$work/modules GOFLAGS='-modcacherw -trimpath' CGO_ENABLED=0 bash -e
+	mkdir "$work/empty"
+	{
+		echo "cd '$work/empty'"
+		grep -A 2 '^go mod init' httpapi/client/README.md
+		grep -o 'go install -mod=mod [a-z/]*' cmd/dbdb/docs/deployment.md
+	} | GOBIN=$work GOPROXY=file://$work/proxy,file://$downloads GOSUMDB=off \
+		GOMODCACHE=$work/modules GOFLAGS='-modcacherw -trimpath' CGO_ENABLED=0 bash -e
 	expect 0123456789ab "$("$work/dbdb" version | awk -F '[ +]' 'NR == 1 {print $3}')"
 }
 
