@@ -131,7 +131,7 @@ func (w *world) describeProcess(n *node) string {
 	if n.process == nil || n.process.isDead {
 		return "; is down"
 	}
-	text := fmt.Sprintf("; has applied index %d", n.process.lastApplied)
+	text := fmt.Sprintf("; had applied index %d", n.process.lastApplied)
 	if w.isLeader(n) {
 		text += "; has won this term"
 	}

@@ -13,7 +13,7 @@ import (
 func labOutput(logs ...string) string {
 	lines := []string{"What the nodes have saved, with each entry as index@term:"}
 	for k, log := range logs {
-		lines = append(lines, fmt.Sprintf(`  node%d: term 9, votedFor "", log [%s], members [node1 node2]; has applied index 1`, k+1, log))
+		lines = append(lines, fmt.Sprintf(`  node%d: term 9, votedFor "", log [%s], members [node1 node2]; had applied index 1`, k+1, log))
 	}
 	return strings.Join(lines, "\n")
 }
@@ -22,9 +22,9 @@ func TestLabLinesAreReadAsPasted(t *testing.T) {
 	answer := Ask(`   0.5248s  node1 applies 2@2
 
 What the nodes have saved, with each entry as index@term:
-  node1: term 4, votedFor "node1", log [1@1 2@2..4@2 5@4], members [node1 node2 node3]; has applied index 2; has won this term
+  node1: term 4, votedFor "node1", log [1@1 2@2..4@2 5@4], members [node1 node2 node3]; had applied index 2; has won this term
   node2: term 3, votedFor "", log [1@1 2@2], members [node1 node2 node3]; is down
-  node3: term 0, votedFor "", log [], members []; has applied index 0
+  node3: term 0, votedFor "", log [], members []; had applied index 0
 
 Broken rule: Log Matching (Figure 3)`)
 
@@ -77,6 +77,7 @@ func TestLabLogsThatCannotBeReadSayWhy(t *testing.T) {
 		{labOutput("1@1 2@2..21@2", "1@1"), "line 2: this log has 20 entries beyond those that all logs share, but there is room for only 19"},
 		{labOutput("snapshot:110@5", "snapshot:110@5"), "the snapshots end after index 101"},
 		{labOutput("1@1..99999999999999999999@1", "1@1"), "there is room only up to index 120"},
+		{strings.Repeat("an event\n", 500) + labOutput("1@1", "1@1"), "paste only the lines below"},
 		{labOutput("1@1 3@1", "1@1"), `"3@1" follows index 1`},
 		{labOutput("1@1 2@0", "1@1"), `"2@0" must have one term`},
 		{labOutput("1@1..2@2", "1@1"), `"1@1..2@2" must have one term`},

@@ -54,6 +54,9 @@ func atLine(line int, err error) error { return fmt.Errorf("line %d: %w", line, 
 
 // parse returns a picture even with an error, because its notes may explain that error.
 func parse(text string) (*picture, error) {
+	if len(text) > maxBytes && labLine.MatchString(text) {
+		return &picture{}, errors.New(`this text is too long: paste only the lines below "What the nodes have saved"`)
+	}
 	if len(text) > maxBytes {
 		return &picture{}, fmt.Errorf("this text is too long: type at most %d logs of %d entries", maxServers, maxEntries)
 	}
