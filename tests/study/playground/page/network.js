@@ -72,7 +72,7 @@ function drawBadge(server, k) {
   if (!commandOnClick(k)) return null
   const { x, y } = positions[k]
   return el('g', { class: 'badge', transform: `translate(${x + 17} ${y - 17})`, ...inspectButton(server) },
-    el('title', {}, `state of ${server.name}`), el('circle', { class: 'reach', r: 8 }), el('circle', { r: 4.5 }), el('text', { y: 2.2 }, 'i'))
+    el('title', {}, `state of ${server.name}`), el('circle', { class: 'reach', r: 11 }), el('circle', { r: 4.5 }), el('text', { y: 2.2 }, 'i'))
 }
 
 function drawNode(server, k) {

@@ -89,7 +89,9 @@ function solution({ number, rule, how, script, showsSolution }) {
 
 // summary says what happened in a step that has no narration of its own.
 function summary(step) {
-  const lines = new Set([...decisions(step, stepBefore()), ...step.why.slice(0, 1)])
+  // One explanation is enough. An explanation that tells of a broken rule matters most.
+  const why = step.why.find((line) => line.includes('although')) ?? step.why[0]
+  const lines = new Set([...decisions(step, stepBefore()), why].filter(Boolean))
   return paragraph('reason', [...lines].map((line) => [sentence(line), ' ']))
 }
 
