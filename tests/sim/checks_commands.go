@@ -1,8 +1,6 @@
 package sim
 
 import (
-	"fmt"
-
 	"dbdb/kvstore"
 	"dbdb/raft"
 )
@@ -21,7 +19,7 @@ type keyState struct {
 // stateOfKey returns what the server's state machine stores for a key.
 func (n *node) stateOfKey(key string) keyState {
 	e, found := n.store.Entry(key)
-	return keyState{e.Value, e.Index, e.TTL, found}
+	return keyState{value: e.Value, index: e.Index, ttl: e.TTL, found: found}
 }
 
 // checkCommandResult checks the effect and the result of the command that server n has just applied at
@@ -31,28 +29,31 @@ func (c *checker) checkCommandResult(n *node, i raft.Index, cmd *command, before
 	op := cmd.op
 	earlier, appliedElsewhere := clients.results[i]
 	if appliedElsewhere && earlier != result {
-		fail(stateMachineSafety, "%v applies %q at %d: %s; on another server: %s", n, op, i, outcomeText(result), outcomeText(earlier))
+		fail(stateMachineSafety, "%v applies %q at %d: %s; on another server: %s",
+			n, op, i, outcomeText(result), outcomeText(earlier))
 	}
 	clients.results[i] = result
 
-	changesKey := op.kind != opOpen && result == kvstore.Result{Outcome: kvstore.Done, Index: i}
+	// A repeated write gets the result of its first execution, and so an earlier index than i.
+	executedHere := kvstore.Result{Outcome: kvstore.Done, Index: i}
+	changesKey := op.kind != opOpen && result == executedHere
 	want := before
-	switch {
-	case changesKey && op.kind == opSet:
-		want = keyState{op.value, i, op.ttl, true}
-	case changesKey:
-		want = keyState{}
+	if changesKey {
+		want = keyStateAfter(op, i)
 	}
 	if got := n.stateOfKey(op.key); got != want {
-		fail(commandEffect, "%v applies %q at %d (%s); its store then holds %+v, but should hold %+v", n, op, i, outcomeText(result), got, want)
+		fail(commandEffect, "%v applies %q at %d (%s); its store then holds %+v, but should hold %+v",
+			n, op, i, outcomeText(result), got, want)
 	}
-	if changesKey && op.conditional && before.index != op.ifIndex {
+	if changesKey && !op.conditionHolds(before) {
 		fail(commandEffect, "%v executes %q at %d, although the key had index %d", n, op, i, before.index)
 	}
 
 	if op.keyed != nil {
+		// The store looks at the idempotency key only if the write's session lets the write through.
 		rejectedBySession := result.Outcome == kvstore.UnknownSession || result.Outcome == kvstore.Superseded
-		passesSession := op.session == 0 || (cmd.result == nil && !rejectedBySession)
+		isNewInSession := cmd.result == nil && !rejectedBySession
+		passesSession := op.session == 0 || isNewInSession
 		if !appliedElsewhere && passesSession {
 			clients.checkKeyed(op, i, before, result)
 		}
@@ -62,6 +63,8 @@ func (c *checker) checkCommandResult(n *node, i raft.Index, cmd *command, before
 	if op.session != 0 {
 		c.checkOnceInSession(cmd, i, before, result)
 	}
+
+	// Every server applies the entry, but the clients' record must count its effect only once.
 	if op.expiry && !clients.effectAt(i).changed {
 		clients.recordExpiry(op, changesKey)
 	}
@@ -70,15 +73,32 @@ func (c *checker) checkCommandResult(n *node, i raft.Index, cmd *command, before
 	}
 }
 
+// keyStateAfter returns the state in which a set or a delete leaves its key, if it takes effect at
+// index i.
+func keyStateAfter(op *operation, i raft.Index) keyState {
+	if op.kind == opSet {
+		return keyState{value: op.value, index: i, ttl: op.ttl, found: true}
+	}
+	return keyState{}
+}
+
+// conditionHolds reports whether a write may change a key in this state. A write without a condition
+// always may.
+func (op *operation) conditionHolds(key keyState) bool {
+	return !op.conditional || key.index == op.ifIndex
+}
+
 // checkOutcomePossible checks that this kind of command can have this kind of result.
 func checkOutcomePossible(op *operation, i raft.Index, result kvstore.Result) {
+	// A plain write has no condition, and no reason to be rejected.
 	mustSucceed := op.session == 0 && !op.expiry && op.keyed == nil
+	needsIdempotencyKey := result.Replayed || result.Outcome == kvstore.StalePosition
 	switch {
 	case result.Outcome == kvstore.Refused:
 		fail(commandEffect, "the command at %d was refused", i)
 	case op.kind == opOpen && result.Index != i:
 		fail(commandEffect, "the session of %d has the id %d", i, result.Index)
-	case op.keyed == nil && (result.Replayed || result.Outcome == kvstore.StalePosition):
+	case needsIdempotencyKey && op.keyed == nil:
 		fail(commandEffect, "the command at %d has no idempotency key, but the result %v", i, outcomeText(result))
 	case mustSucceed && result.Outcome != kvstore.Done:
 		fail(commandEffect, "the command at %d has the result %v", i, outcomeText(result))
@@ -89,46 +109,51 @@ func checkOutcomePossible(op *operation, i raft.Index, result kvstore.Result) {
 // several copies of the write, each later copy must get the result of the first (§8, thesis §6.3).
 func (c *checker) checkOnceInSession(cmd *command, i raft.Index, before keyState, result kvstore.Result) {
 	op := cmd.op
-	// A script may name a session that was never opened.
+	// A script, unlike a random client, may name a session that was never opened.
 	if c.w.stage != nil && !c.w.clients.openedBefore(op.session, i) {
 		if result.Outcome != kvstore.UnknownSession {
-			fail(onceInSession, "session %d was not opened before %d, but its write has the result %v", op.session, i, outcomeText(result))
+			fail(onceInSession, "session %d was not opened before %d, but its write has the result %v",
+				op.session, i, outcomeText(result))
 		}
 		return
 	}
 	if result.Outcome == kvstore.Superseded {
-		return
+		return // The client has gone on to a later write, so the store no longer has this result.
 	}
 	if result.Outcome == kvstore.UnknownSession {
 		// The store evicts a session only when it has too many.
 		if c.w.clients.openings <= kvstore.MaxSessions {
-			fail(onceInSession, "session %d is unknown at %d, after %d openings", op.session, i, c.w.clients.openings)
+			fail(onceInSession, "session %d is unknown at %d, after %d openings",
+				op.session, i, c.w.clients.openings)
 		}
 		return
 	}
 
-	first := cmd.result == nil
-	reportsFailedCondition := !result.Replayed && result.Outcome == kvstore.ConditionFailed
-	conditionFails := op.conditional && before.index != op.ifIndex
-	switch {
-	case !first && *cmd.result != result:
-		fail(onceInSession, "%q is applied again at %d: %s; the first time: %s", op, i, outcomeText(result), outcomeText(*cmd.result))
-	case first && reportsFailedCondition && (!conditionFails || result.Index != before.index):
-		fail(commandEffect, "a condition on index %d fails at %d with %v; the key had index %d", op.ifIndex, i, outcomeText(result), before.index)
-	case first && cmd.reportedNoEffect && result.Outcome == kvstore.Done:
-		fail(trueResults, "a write takes effect at %d, and its client was told that it never will", i)
-	case !first && result.Index != i:
+	if cmd.result == nil {
+		checkFirstInSession(cmd, i, before, result)
+		cmd.result = &result
+		return
+	}
+	if result != *cmd.result {
+		fail(onceInSession, "%q is applied again at %d: %s; the first time: %s",
+			op, i, outcomeText(result), outcomeText(*cmd.result))
+	}
+	if result.Index != i {
 		c.w.marks.hit(markAnsweredAgain)
 	}
-	cmd.result = &result
 }
 
-var outcomeNames = map[kvstore.Outcome]string{
-	kvstore.Done: "done", kvstore.ConditionFailed: "condition failed", kvstore.UnknownSession: "unknown session",
-	kvstore.Superseded: "superseded", kvstore.Refused: "refused", kvstore.StalePosition: "stale position",
-}
-
-// outcomeText describes a result of the state machine.
-func outcomeText(r kvstore.Result) string {
-	return fmt.Sprintf("%s with index %d%s", outcomeNames[r.Outcome], r.Index, choose(r.Replayed, ", replayed", ""))
+// checkFirstInSession checks the first result of a write in a session. A failed condition must report
+// the key's true index, and a write must not take effect after its client was told that it would not.
+func checkFirstInSession(cmd *command, i raft.Index, before keyState, result kvstore.Result) {
+	op := cmd.op
+	reportsFailedCondition := !result.Replayed && result.Outcome == kvstore.ConditionFailed
+	reportIsTrue := !op.conditionHolds(before) && result.Index == before.index
+	if reportsFailedCondition && !reportIsTrue {
+		fail(commandEffect, "a condition on index %d fails at %d with %v; the key had index %d",
+			op.ifIndex, i, outcomeText(result), before.index)
+	}
+	if cmd.reportedNoEffect && result.Outcome == kvstore.Done {
+		fail(trueResults, "a write takes effect at %d, and its client was told that it never will", i)
+	}
 }

@@ -8,8 +8,9 @@ import (
 	"dbdb/tests/simdisk"
 )
 
-// This file checks durability. The checker keeps a model of each disk. It compares the model with
-// every message that depends on durable state, and with what the WAL restores after a crash.
+// This file checks that a disk keeps what a server saves. The checker follows each raft.Save, a batch
+// of changes to the persistent state, from its submission until it is durable. It thus has a model of
+// each disk, which it compares with what the WAL restores after a crash.
 
 // diskModel is what the checker knows about a server's disk.
 type diskModel struct {
@@ -36,18 +37,21 @@ func (c *checker) checkSubmittedSave(n *node, s raft.Save) {
 	model.seq = s.Seq
 	if s.Snapshot.Index > 0 {
 		c.checkSnapshot(n, s.Snapshot)
+		// The log must keep every entry after the snapshot, and may keep some earlier entries.
 		validKeepFrom := s.KeepFrom > 0 && s.KeepFrom <= s.Snapshot.Index+1
 		if s.Snapshot.Index <= model.submitted.snapshot || !validKeepFrom {
-			fail(snapshotNewer, "%v submits a snapshot through %d, to keep from %d, after a snapshot through %d", n, s.Snapshot.Index, s.KeepFrom, model.submitted.snapshot)
+			fail(snapshotNewer, "%v submits a snapshot through %d, to keep from %d, after a snapshot through %d",
+				n, s.Snapshot.Index, s.KeepFrom, model.submitted.snapshot)
 		}
 	}
-	if err := model.submitted.apply(s, c.committed); err != nil {
+	err := model.submitted.apply(s, c.committed)
+	if err != nil {
 		fail(savesFitLog, "%v: %v", n, err)
 	}
 }
 
-// checkFlush runs the checks that hold only after a Flush. Above all, the server must have submitted
-// all of its persistent state to the disk.
+// checkFlush runs the checks that hold only after a Flush, in which the replica acts on its recent
+// inputs. Above all, the server must have submitted all of its persistent state to the disk.
 func (c *checker) checkFlush(n *node) {
 	if c.isStopped {
 		return
@@ -60,7 +64,7 @@ func (c *checker) checkFlush(n *node) {
 		fail(allStateSaved, "%v is in term %d, vote %q, log to %d@%d; its Saves hold only %v", n,
 			v.Term, v.VotedFor, v.LastIndex, v.log.at(v.LastIndex).term, submitted)
 	}
-	if n.failed == nil {
+	if n.failed == nil { // A server whose disk has failed is about to exit.
 		c.checkTransportKnows(n)
 		c.checkRemovedLeaderStepsDown(n)
 		c.checkWaiters(n)
@@ -82,43 +86,47 @@ func isDiskError(err error) bool {
 
 // trackDurableSave checks a Save that has become durable, and adds the Save to the model of the disk.
 func (c *checker) trackDurableSave(n *node, s raft.Save) {
-	d := &n.model.durable
-	if s.Term < d.term {
-		fail(durableTermRises, "%v: %d after %d", n, s.Term, d.term)
+	disk := &n.model.durable
+	if s.Term < disk.term {
+		fail(durableTermRises, "%v: %d after %d", n, s.Term, disk.term)
 	}
 	if s.VotedFor != "" {
 		if n.model.votes == nil {
 			n.model.votes = map[raft.Term]raft.NodeID{}
 		}
-		if before, voted := n.model.votes[s.Term]; voted && before != s.VotedFor {
-			c.failInternal(oneVote, "%v's disk holds a vote for %s in term %d; it held one for %s", n, s.VotedFor, s.Term, before)
+		before, voted := n.model.votes[s.Term]
+		if voted && before != s.VotedFor {
+			c.failInternal(oneVote, "%v's disk holds a vote for %s in term %d; it held one for %s",
+				n, s.VotedFor, s.Term, before)
 		}
 		n.model.votes[s.Term] = s.VotedFor
 	}
 	if !c.isStopped {
 		c.checkDiskKeepsCommitted(n, s)
 	}
-	if err := d.apply(s, c.committed); err != nil {
+	err := disk.apply(s, c.committed)
+	if err != nil {
 		fail(savesFitLog, "%v's disk: %v", n, err)
 	}
 }
 
 // checkDiskKeepsCommitted checks that a Save removes no committed entry from a server's disk.
 func (c *checker) checkDiskKeepsCommitted(n *node, s raft.Save) {
-	d := &n.model.durable
-	lastToCheck := min(d.last(), raft.Index(len(c.committed)))
+	disk := &n.model.durable
+	lastToCheck := min(disk.last(), c.lastCommitted())
 	if s.TruncateFrom > 0 {
 		for i := s.TruncateFrom; i <= lastToCheck; i++ {
-			if c.mustKeep(i, d.at(i), d.term) {
-				fail(committedStays, "%v's disk loses entry %d@%d", n, i, d.at(i).term)
+			if c.mustKeep(i, disk.at(i), disk.term) {
+				fail(committedStays, "%v's disk loses entry %d@%d", n, i, disk.at(i).term)
 			}
 		}
 	}
-	snapshotReplacesLog := s.Snapshot.Index > 0 && d.at(s.Snapshot.Index).term != s.Snapshot.Term
+	snapshotReplacesLog := s.Snapshot.Index > 0 && disk.at(s.Snapshot.Index).term != s.Snapshot.Term
 	if snapshotReplacesLog {
 		for i := s.Snapshot.Index + 1; i <= lastToCheck; i++ {
-			if d.at(i) == c.committed[i-1].entryID {
-				fail(committedStays, "%v's disk loses entry %d@%d to a snapshot through %d", n, i, d.at(i).term, s.Snapshot.Index)
+			if disk.at(i) == c.committed[i-1].entryID {
+				fail(committedStays, "%v's disk loses entry %d@%d to a snapshot through %d",
+					n, i, disk.at(i).term, s.Snapshot.Index)
 			}
 		}
 	}
@@ -157,34 +165,16 @@ func (c *checker) checkRestored(n *node, restored raft.Restored) {
 	if restored.Snapshot.Index > 0 {
 		c.checkSnapshot(n, restored.Snapshot)
 	}
-
-	// Add unsynced Saves to the durable state until it equals the restored state.
-	want := model.durable.clone()
-	survived := 0
-	for !want.equal(&got) && survived < len(model.unsynced) {
-		if err := want.apply(model.unsynced[survived], c.committed); err != nil {
-			fail(savesFitLog, "%v: %v", n, err)
-		}
-		survived++
-	}
-	if !want.equal(&got) {
-		// The summaries below show only where each log ends.
-		for i := raft.Index(1); i <= min(got.last(), want.last()); i++ {
-			if got.at(i).term == want.at(i).term && got.at(i) != want.at(i) {
-				fail(restoresDurableState, "%v's disk gives back entry %d@%d with other contents than were saved", n, i, got.at(i).term)
-			}
-		}
-		fail(restoresDurableState, "%v's disk gives back %v; synced was %v, and %d Saves were not synced", n, &got, &model.durable, len(model.unsynced))
-	}
+	survived := c.survivingSaves(n, &got)
 
 	if restored.Snapshot.Index > model.durable.snapshot {
 		c.w.marks.hit(markSwitchSurvived)
 	}
-	for _, s := range model.unsynced[:survived] {
+	for _, s := range survived {
 		c.trackDurableSave(n, s)
 	}
 	switch {
-	case survived > 0:
+	case len(survived) > 0:
 		c.w.marks.hit(markUnsyncedSurvived)
 	case len(model.unsynced) > 0:
 		c.w.marks.hit(markTornBatch)
@@ -194,83 +184,35 @@ func (c *checker) checkRestored(n *node, restored raft.Restored) {
 	model.submitted = model.durable.clone()
 }
 
-// voteIsDurable reports whether a crash can no longer make a server vote for anyone but candidate
-// in this term. That is so if the server's disk holds the vote, or holds a newer term.
-func (m *diskModel) voteIsDurable(term raft.Term, candidate raft.NodeID) bool {
-	d := &m.durable
-	return d.term > term || (d.term == term && d.votedFor == candidate)
+// survivingSaves returns the shortest prefix of the unsynced Saves that turns a server's durable
+// state into got, the state that its WAL has restored. It fails the run if no prefix does so.
+func (c *checker) survivingSaves(n *node, got *diskState) []raft.Save {
+	model := &n.model
+	want := model.durable.clone()
+	for k, s := range model.unsynced {
+		if want.equal(got) {
+			return model.unsynced[:k]
+		}
+		err := want.apply(s, c.committed)
+		if err != nil {
+			fail(savesFitLog, "%v: %v", n, err)
+		}
+	}
+	if !want.equal(got) {
+		failRestored(n, got, &want)
+	}
+	return model.unsynced
 }
 
-// checkRequestVote checks that a candidate requests votes only after its own vote is durable.
-func (c *checker) checkRequestVote(n *node, a raft.RequestVoteArgs) {
-	if !a.PreVote && !n.model.voteIsDurable(a.Term, n.id) {
-		c.failInternal(durableBeforeSent, "%v asks for votes in term %d; its disk holds %v", n, a.Term, &n.model.durable)
+// failRestored fails the run because a WAL has restored a wrong state. It looks for a changed entry
+// first, because the summary of a diskState shows only where the log ends.
+func failRestored(n *node, got, want *diskState) {
+	for i := raft.Index(1); i <= min(got.last(), want.last()); i++ {
+		if got.at(i).term == want.at(i).term && got.at(i) != want.at(i) {
+			fail(restoresDurableState, "%v's disk gives back entry %d@%d with other contents than were saved",
+				n, i, got.at(i).term)
+		}
 	}
-}
-
-// checkRequestVoteReply checks that a server sends its vote only after the vote is durable.
-func (c *checker) checkRequestVoteReply(n *node, a raft.RequestVoteArgs, rep raft.RequestVoteReply) {
-	if !a.PreVote && rep.VoteGranted && !n.model.voteIsDurable(a.Term, a.CandidateID) {
-		c.failInternal(durableBeforeSent, "%v votes for %s in term %d; its disk holds %v", n, a.CandidateID, a.Term, &n.model.durable)
-	}
-	c.checkReplyTerm(n, rep.Term)
-}
-
-// checkReplyTerm checks that the term in a reply is durable, so that a crash cannot make the sender
-// forget that term.
-func (c *checker) checkReplyTerm(n *node, t raft.Term) {
-	if d := &n.model.durable; t > d.term {
-		c.failInternal(durableBeforeSent, "%v answers in term %d; its disk holds %v", n, t, d)
-	}
-}
-
-// ack describes what a follower acknowledges if it accepts an AppendEntries request.
-type ack struct {
-	term     raft.Term  // the term of the request
-	last     raft.Index // the index of the request's last entry, or PrevLogIndex if it has no entries
-	lastTerm raft.Term  // the term of the entry at index last
-}
-
-func ackOf(a raft.AppendEntriesArgs) ack {
-	if len(a.Entries) == 0 {
-		return ack{a.Term, a.PrevLogIndex, a.PrevLogTerm}
-	}
-	last := a.Entries[len(a.Entries)-1]
-	return ack{a.Term, last.Index, last.Term}
-}
-
-// checkAppendEntriesReply checks that a follower acknowledges only durable entries. A follower with a
-// newer durable term is exempt, because it may have truncated the entries since.
-func (c *checker) checkAppendEntriesReply(n *node, acked ack, rep raft.AppendEntriesReply) {
-	c.checkReplyTerm(n, rep.Term)
-	d := &n.model.durable
-	if rep.Success && d.term <= acked.term && d.at(acked.last).term != acked.lastTerm {
-		c.failInternal(durableBeforeSent, "%v acknowledges entry %d@%d in term %d; its disk holds %v", n, acked.last, acked.lastTerm, acked.term, d)
-	}
-	if rep.Success && n.model.submitted.last() > d.last() {
-		c.w.marks.hit(markReplyBeforeSync)
-	}
-}
-
-// checkAppendEntries checks that the leader's own vote is durable, and that LeaderCommit covers
-// only committed entries.
-func (c *checker) checkAppendEntries(n *node, a raft.AppendEntriesArgs) {
-	if c.isStopped {
-		return
-	}
-	c.checkLeaderVoteDurable(n, a.Term)
-	if a.LeaderCommit > raft.Index(len(c.committed)) {
-		c.checkStep(n) // The leader may have committed entries since the last check.
-	}
-	if a.LeaderCommit > raft.Index(len(c.committed)) {
-		fail(stateMachineSafety, "%v tells that %d is committed; %d is", n, a.LeaderCommit, len(c.committed))
-	}
-}
-
-// checkLeaderVoteDurable checks that a server sends requests as leader only after its vote for
-// itself is durable.
-func (c *checker) checkLeaderVoteDurable(n *node, term raft.Term) {
-	if !n.model.voteIsDurable(term, n.id) {
-		c.failInternal(durableBeforeSent, "%v leads term %d; its disk holds %v", n, term, &n.model.durable)
-	}
+	fail(restoresDurableState, "%v's disk gives back %v; synced was %v, and %d Saves were not synced",
+		n, got, &n.model.durable, len(n.model.unsynced))
 }

@@ -3,62 +3,10 @@ package sim
 import (
 	"slices"
 
-	"dbdb/kvstore"
 	"dbdb/raft"
 )
 
-// This file checks that all state machines have the same state at the same index, and that
-// snapshots are taken, sent and installed correctly (§7).
-
-// checkStateAfterApply checks a server's state machine after it has applied entry i. The first server to
-// apply the entry defines the state that all other servers must reach.
-func (c *checker) checkStateAfterApply(n *node, i raft.Index) {
-	// Entries that are not commands leave the state unchanged.
-	for raft.Index(len(c.stateHashes)) < i-1 {
-		c.stateHashes = append(c.stateHashes, c.lastStateHash())
-	}
-	hash := n.store.Hash()
-	if i > raft.Index(len(c.stateHashes)) {
-		c.stateHashes = append(c.stateHashes, hash)
-		return
-	}
-	if c.stateHashes[i-1] != hash {
-		fail(stateMachineSafety, "%v's state after %d differs from that of another server", n, i)
-	}
-}
-
-var emptyStateHash = kvstore.New().Hash()
-
-func (c *checker) lastStateHash() uint64 {
-	if len(c.stateHashes) == 0 {
-		return emptyStateHash
-	}
-	return c.stateHashes[len(c.stateHashes)-1]
-}
-
-// stateHashAt returns the hash of the state after entry i. Some server must have applied every
-// command up to that index.
-func (c *checker) stateHashAt(i raft.Index) uint64 {
-	switch {
-	case i == 0:
-		return emptyStateHash
-	case i <= raft.Index(len(c.stateHashes)):
-		return c.stateHashes[i-1]
-	}
-	for k := raft.Index(len(c.stateHashes)); k < i; k++ {
-		if c.committed[k].kind == raft.EntryCommand {
-			fail(snapshotState, "no server has applied %d, and there is a state after %d", k+1, i)
-		}
-	}
-	return c.lastStateHash()
-}
-
-// checkState checks that a server's state machine has the state that was recorded for index i.
-func (c *checker) checkState(n *node, i raft.Index) {
-	if !c.isStopped && n.store.Hash() != c.stateHashAt(i) {
-		fail(snapshotState, "%v's state is not what others had at %d", n, i)
-	}
-}
+// This file checks that snapshots are taken, sent and installed correctly (§7 and Figure 13).
 
 // checkSnapshot checks a snapshot's metadata. The snapshot must cover only committed entries. It
 // must carry the term of its last entry, and the latest configuration as of that entry (thesis
@@ -67,23 +15,26 @@ func (c *checker) checkSnapshot(n *node, snap raft.Snapshot) {
 	if c.isStopped {
 		return
 	}
-	if snap.Index == 0 || snap.Index > raft.Index(len(c.committed)) {
-		fail(snapshotCommitted, "%v has a snapshot through %d; %d entries are committed", n, snap.Index, len(c.committed))
+	if snap.Index == 0 || snap.Index > c.lastCommitted() {
+		fail(snapshotCommitted, "%v has a snapshot through %d; %d entries are committed",
+			n, snap.Index, len(c.committed))
 	}
 	if committed := c.committed[snap.Index-1]; committed.term != snap.Term {
-		fail(snapshotCommitted, "%v has a snapshot through %d@%d; %d@%d was committed", n, snap.Index, snap.Term, snap.Index, committed.term)
+		fail(snapshotCommitted, "%v has a snapshot through %d@%d; %d@%d was committed",
+			n, snap.Index, snap.Term, snap.Index, committed.term)
 	}
-	confs := c.configurationsUpTo(snap.Index)
-	latest := confs[len(confs)-1]
+	latest := newestConfiguration(c.configurationsUpTo(snap.Index))
 	if latest.index != snap.ConfigurationIndex || !slices.Equal(latest.Members, snap.Configuration.Members) {
-		fail(snapshotConfiguration, "%v has a snapshot through %d with %s, from index %d; the latest configuration has %s, from index %d",
-			n, snap.Index, membersText(snap.Configuration), snap.ConfigurationIndex, membersText(latest.Configuration), latest.index)
+		fail(snapshotConfiguration,
+			"%v has a snapshot through %d with %s, from index %d; the latest configuration has %s, from index %d",
+			n, snap.Index, membersText(snap.Configuration), snap.ConfigurationIndex,
+			membersText(latest.Configuration), latest.index)
 	}
 }
 
-// checkInstalledSnapshot checks a server that has just installed a leader's snapshot (Figure 13, rules 6 to 8).
-// It also updates the checker's copy of the log, because trackLog looks only for changes that
-// AppendEntries requests have made.
+// checkInstalledSnapshot checks a server that has just installed a leader's snapshot (Figure 13,
+// rules 6 to 8). It also updates the checker's copy of the log, because trackLog looks only for
+// changes that AppendEntries requests have made.
 func (c *checker) checkInstalledSnapshot(n *node) {
 	if c.isStopped {
 		return
@@ -95,10 +46,12 @@ func (c *checker) checkInstalledSnapshot(n *node) {
 	c.checkSnapshot(n, snap)
 	c.checkState(n, snap.Index)
 	if snap.Index <= v.CommitIndex {
-		fail(snapshotNewer, "%v, which has committed %d, installs a snapshot through %d", n, v.CommitIndex, snap.Index)
+		fail(snapshotNewer, "%v, which has committed %d, installs a snapshot through %d",
+			n, v.CommitIndex, snap.Index)
 	}
 	confs := c.configurationsUpTo(snap.Index)
-	if v.log.at(snap.Index).term == snap.Term {
+	hadLastEntry := v.log.at(snap.Index).term == snap.Term
+	if hadLastEntry {
 		c.checkLogRetained(n, snap, last)
 		for _, conf := range v.configurations {
 			if conf.index > snap.Index {
@@ -117,7 +70,8 @@ func (c *checker) checkInstalledSnapshot(n *node) {
 // the entries after it. The argument last is the server's last index after the installation.
 func (c *checker) checkLogRetained(n *node, snap raft.Snapshot, last raft.Index) {
 	if last != n.view.log.last() {
-		fail(installRule6, "%v's log held %d@%d and went on to %d; now it ends at %d", n, snap.Index, snap.Term, n.view.log.last(), last)
+		fail(installRule6, "%v's log held %d@%d and went on to %d; now it ends at %d",
+			n, snap.Index, snap.Term, n.view.log.last(), last)
 	}
 	if last > snap.Index {
 		c.w.marks.hit(markInstalledSuffix)
@@ -134,9 +88,11 @@ func (c *checker) checkLogDiscarded(n *node, snap raft.Snapshot, last raft.Index
 	if oldLog.last() >= snap.Index {
 		c.w.marks.hit(markInstalledDivergent)
 	}
-	for i := snap.Index + 1; i <= oldLog.last() && i <= raft.Index(len(c.committed)); i++ {
+	lastToCheck := min(oldLog.last(), c.lastCommitted())
+	for i := snap.Index + 1; i <= lastToCheck; i++ {
 		if oldLog.at(i) == c.committed[i-1].entryID {
-			fail(committedStays, "%v loses entry %d@%d to a snapshot through %d", n, i, oldLog.at(i).term, snap.Index)
+			fail(committedStays, "%v loses entry %d@%d to a snapshot through %d",
+				n, i, oldLog.at(i).term, snap.Index)
 		}
 	}
 }
@@ -145,9 +101,10 @@ func (c *checker) checkLogDiscarded(n *node, snap raft.Snapshot, last raft.Index
 // leader's disk, and the chunk may be empty only at the end of the snapshot.
 func (c *checker) checkInstallSnapshot(n *node, a raft.InstallSnapshotArgs) {
 	c.checkLeaderVoteDurable(n, a.Term)
-	d := &n.model.durable
-	if a.LastIncludedIndex > d.snapshot || c.committed[a.LastIncludedIndex-1].term != a.LastIncludedTerm {
-		c.failInternal(durableBeforeSent, "%v sends a snapshot through %d@%d; its disk holds %v", n, a.LastIncludedIndex, a.LastIncludedTerm, d)
+	disk := &n.model.durable
+	if a.LastIncludedIndex > disk.snapshot || c.committed[a.LastIncludedIndex-1].term != a.LastIncludedTerm {
+		c.failInternal(durableBeforeSent, "%v sends a snapshot through %d@%d; its disk holds %v",
+			n, a.LastIncludedIndex, a.LastIncludedTerm, disk)
 	}
 	if len(a.Data) == 0 && a.Offset < a.Size {
 		failProgress(chunkHasData, "%v sends nothing at %d of %d", n, a.Offset, a.Size)
@@ -159,9 +116,10 @@ func (c *checker) checkInstallSnapshot(n *node, a raft.InstallSnapshotArgs) {
 // durable when it is acknowledged, because the leader can send the chunk again.
 func (c *checker) checkInstallSnapshotReply(n *node, a raft.InstallSnapshotArgs, rep raft.InstallSnapshotReply) {
 	c.checkReplyTerm(n, rep.Term)
-	d := &n.model.durable
-	if rep.Installed && d.at(a.LastIncludedIndex) != c.committed[a.LastIncludedIndex-1].entryID {
-		c.failInternal(durableBeforeSent, "%v acknowledges a snapshot through %d@%d; its disk holds %v", n, a.LastIncludedIndex, a.LastIncludedTerm, d)
+	disk := &n.model.durable
+	if rep.Installed && disk.at(a.LastIncludedIndex) != c.committed[a.LastIncludedIndex-1].entryID {
+		c.failInternal(durableBeforeSent, "%v acknowledges a snapshot through %d@%d; its disk holds %v",
+			n, a.LastIncludedIndex, a.LastIncludedTerm, disk)
 	}
 	wantsEarlierChunk := rep.Offset < a.Offset && !rep.Installed && rep.Term == a.Term
 	if wantsEarlierChunk {

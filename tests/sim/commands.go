@@ -9,8 +9,9 @@ import (
 	"dbdb/raft"
 )
 
-// This file encodes the clients' writes as commands, and tracks how often each command is sent,
-// rejected and committed.
+// This file encodes the clients' writes as commands, and counts how often each command is sent,
+// rejected and committed. Raft must never invent or duplicate a command, so each commit needs an
+// attempt that no server has rejected.
 
 // command tracks one encoded command. Several operations may send the same bytes, because a client
 // retries a write whose outcome is unknown, and because all plain deletes of a key are identical.
@@ -38,8 +39,8 @@ func (c *clients) recordSend(op *operation) []byte {
 	return data
 }
 
-// encode returns the encoded command of a write, which it caches in op. Every write gets a unique
-// value, so that the result of a read shows which write it saw.
+// encode returns the encoded command of a write, which it caches in op. A set without a value gets a
+// unique value, so that the result of a read shows which write it saw.
 func (c *clients) encode(op *operation) []byte {
 	if op.data != nil {
 		return op.data
@@ -53,7 +54,7 @@ func (c *clients) encode(op *operation) []byte {
 	return c.register(op, op.command())
 }
 
-// operations returns the store operations of a write.
+// operations returns a set or a delete in the store's form: a transaction with one operation.
 func (op *operation) operations() []kvstore.Operation {
 	o := kvstore.Operation{Op: kvstore.Del, Key: []byte(op.key), Conditional: op.conditional, If: op.ifIndex}
 	if op.kind == opSet {
@@ -64,7 +65,7 @@ func (op *operation) operations() []kvstore.Operation {
 	return []kvstore.Operation{o}
 }
 
-// command returns the encoded command of a write.
+// command encodes a set or a delete, with its session and its idempotency key.
 func (op *operation) command() []byte {
 	c := kvstore.Command{Session: op.session, Slot: op.slot, Seq: op.seq, Operations: op.operations()}
 	if op.keyed != nil {
@@ -75,16 +76,6 @@ func (op *operation) command() []byte {
 		fail(codecRoundTrip, "a command does not encode: %v", err)
 	}
 	return cmd
-}
-
-// effectAt returns the effect at index i, or nil if no command is committed at i.
-func (c *clients) effectAt(i raft.Index) *effect {
-	byIndex := func(e effect, i raft.Index) int { return cmp.Compare(e.index, i) }
-	k, found := slices.BinarySearchFunc(c.effects, i, byIndex)
-	if !found {
-		return nil
-	}
-	return &c.effects[k]
 }
 
 // register stores data as the encoded command of op, starts tracking the command, and returns data.
@@ -123,8 +114,20 @@ func (c *clients) recordCommit(sum uint64, i raft.Index) {
 }
 
 // checkCount checks that a command is committed at most once for each attempt that was not rejected.
+// The argument when describes the latest event, for the failure.
 func (cmd *command) checkCount(when string) {
 	if cmd.committed > cmd.sent-cmd.rejected {
-		fail(committedAsOftenAsSent, "a command that was sent %d times and refused %d times is committed %d times (%s)", cmd.sent, cmd.rejected, cmd.committed, when)
+		fail(committedAsOftenAsSent, "a command that was sent %d times and refused %d times is committed %d times (%s)",
+			cmd.sent, cmd.rejected, cmd.committed, when)
 	}
+}
+
+// effectAt returns the effect at index i, or nil if no command is committed at i.
+func (c *clients) effectAt(i raft.Index) *effect {
+	byIndex := func(e effect, i raft.Index) int { return cmp.Compare(e.index, i) }
+	k, found := slices.BinarySearchFunc(c.effects, i, byIndex)
+	if !found {
+		return nil
+	}
+	return &c.effects[k]
 }

@@ -7,29 +7,8 @@ import (
 	"dbdb/raft"
 )
 
-// This file models a server's persistent state, so that the checker can tell what a disk must
-// hold.
-
-// entryID identifies a log entry by its term, its kind and the checksum of its data. It shares no
-// memory with a server.
-type entryID struct {
-	term raft.Term
-	kind raft.EntryKind
-	sum  uint64
-}
-
-func entryIDOf(e raft.Entry) entryID {
-	return entryID{term: e.Term, kind: e.Kind, sum: checksum(e.Data)}
-}
-
-// checksum returns the 64-bit FNV-1a hash of data.
-func checksum(data []byte) uint64 {
-	h := uint64(14695981039346656037)
-	for _, b := range data {
-		h = (h ^ uint64(b)) * 1099511628211
-	}
-	return h
-}
+// This file models a server's persistent state, so that the checker can tell what a disk must hold.
+// The model is independent of the WAL, and so does not share its bugs.
 
 // diskState is a model of a server's persistent state (Figure 2).
 type diskState struct {
@@ -40,19 +19,22 @@ type diskState struct {
 	log []entryID
 }
 
-// diskStateOf converts the state that recovery returned into a model. It returns an error if the
-// log has a gap, or if the snapshot covers anything but committed entries.
-func diskStateOf(d raft.Restored, committed []commitment) (diskState, error) {
-	m := diskState{term: d.Term, votedFor: d.VotedFor, snapshot: d.Snapshot.Index}
+// diskStateOf converts the state that a WAL has restored into a model. The entries that the snapshot
+// covers are taken from committed. It returns an error if the log has a gap, or if the snapshot covers
+// anything but committed entries.
+func diskStateOf(restored raft.Restored, committed []commitment) (diskState, error) {
+	m := diskState{term: restored.Term, votedFor: restored.VotedFor, snapshot: restored.Snapshot.Index}
 	if m.snapshot > raft.Index(len(committed)) {
 		return m, fmt.Errorf("the snapshot ends at %d; %d entries are committed", m.snapshot, len(committed))
 	}
 	m.log = entryIDsOf(committed[:m.snapshot])
+
+	// The restored entries may begin before the end of the snapshot, but must then reach that end.
 	next := m.snapshot + 1
-	if len(d.Entries) > 0 {
-		next = min(next, d.Entries[0].Index)
+	if len(restored.Entries) > 0 {
+		next = min(next, restored.Entries[0].Index)
 	}
-	for _, e := range d.Entries {
+	for _, e := range restored.Entries {
 		switch {
 		case e.Index != next:
 			return m, fmt.Errorf("entry %v is where %d belongs", e, next)
@@ -69,14 +51,7 @@ func diskStateOf(d raft.Restored, committed []commitment) (diskState, error) {
 	return m, nil
 }
 
-func entryIDsOf(committed []commitment) []entryID {
-	ids := make([]entryID, len(committed), len(committed)+8)
-	for k := range committed {
-		ids[k] = committed[k].entryID
-	}
-	return ids
-}
-
+// last returns the index of the last entry, or 0 if the log is empty.
 func (m *diskState) last() raft.Index { return raft.Index(len(m.log)) }
 
 // at returns the entry at index i, or the zero entryID if there is no such entry.
@@ -124,10 +99,43 @@ func (m *diskState) apply(s raft.Save, committed []commitment) error {
 	return nil
 }
 
+// String summarizes the state for a failure. It shows the last entry as index@term.
 func (m *diskState) String() string {
 	text := fmt.Sprintf("term %d, vote %q, log to %d@%d", m.term, m.votedFor, m.last(), m.at(m.last()).term)
 	if m.snapshot > 0 {
 		text += fmt.Sprintf(", snapshot to %d", m.snapshot)
 	}
 	return text
+}
+
+// entryID identifies a log entry by its term, its kind and the checksum of its data. It shares no
+// memory with a server.
+type entryID struct {
+	term raft.Term
+	kind raft.EntryKind
+	sum  uint64
+}
+
+func entryIDOf(e raft.Entry) entryID {
+	return entryID{term: e.Term, kind: e.Kind, sum: checksum(e.Data)}
+}
+
+// entryIDsOf returns the IDs of committed entries in a new slice, to which the caller may append.
+func entryIDsOf(committed []commitment) []entryID {
+	const roomToAppend = 8
+	ids := make([]entryID, len(committed), len(committed)+roomToAppend)
+	for k := range committed {
+		ids[k] = committed[k].entryID
+	}
+	return ids
+}
+
+// checksum returns the 64-bit FNV-1a hash of data.
+func checksum(data []byte) uint64 {
+	const offsetBasis, prime = 14695981039346656037, 1099511628211
+	h := uint64(offsetBasis)
+	for _, b := range data {
+		h = (h ^ uint64(b)) * prime
+	}
+	return h
 }

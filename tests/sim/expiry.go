@@ -15,6 +15,10 @@ import (
 // maxTTL is the longest TTL that a random run uses, in seconds.
 const maxTTL = 2
 
+// setWithTTLOneIn says that one in this many sets of an expiring key gives the key a TTL. The others
+// become renewals, which restart the key's TTL without a log entry.
+const setWithTTLOneIn = 3
+
 // ttlPromise records how long a key was promised to stay, and when it actually expired. Each set with
 // a TTL has its own promise. Both fields are in virtual time.
 type ttlPromise struct {
@@ -31,20 +35,21 @@ func (c *clients) drawTTL(op *operation) {
 	if !r.perMille(p.expiring) {
 		return
 	}
+	// Each client sends an operation about every p.think, and p.expiring of 1000 use these keys.
 	usesPerSecond := int64(p.clients*p.expiring) * millisecond / p.think
 	op.key = fmt.Sprintf("t%d", r.Int64N(1+usesPerSecond))
 	if op.kind != opSet {
 		return
 	}
-	if r.IntN(3) == 0 {
+	if r.oneIn(setWithTTLOneIn) {
 		op.ttl = 1 + r.IntN(maxTTL)
 	} else {
 		op.kind = opRenew
 	}
 }
 
-// recordTTLPromise records that a set or a renewal was acknowledged to a client. The key, which was set at
-// setIndex, must now stay until ttl seconds after sentAt.
+// recordTTLPromise records that a set or a renewal was acknowledged to a client. The key, which was
+// set at setIndex, must now stay until ttl seconds after sentAt.
 func (c *clients) recordTTLPromise(setIndex raft.Index, sentAt int64, ttl int) {
 	p := c.promiseFor(setIndex)
 	p.until = max(p.until, sentAt+int64(ttl)*second)
@@ -64,7 +69,8 @@ func (c *clients) promiseFor(setIndex raft.Index) *ttlPromise {
 func (p *ttlPromise) check(w *world, setIndex raft.Index) {
 	expiredEarly := p.expiredAt > 0 && p.expiredAt < p.until
 	if expiredEarly && w.stage == nil {
-		fail(noEarlyExpiry, "the key that was set at %d went at %d µs; a client was told that it stays until %d µs", setIndex, p.expiredAt, p.until)
+		fail(noEarlyExpiry, "the key that was set at %d went at %d µs; a client was told that it stays until %d µs",
+			setIndex, p.expiredAt, p.until)
 	}
 }
 
@@ -76,10 +82,14 @@ func (c *clients) proposeExpiry(n *node, data []byte, propose func([]byte) error
 		fail(codecRoundTrip, "the deletion of an expired key does not decode: %v", err)
 	}
 	del := cmd.Operations[0]
-	op := &operation{kind: opDel, key: string(del.Key), conditional: del.Conditional, ifIndex: del.If, expiry: true, node: n}
+	op := &operation{
+		kind: opDel, key: string(del.Key), node: n,
+		conditional: del.Conditional, ifIndex: del.If, expiry: true,
+	}
 	c.register(op, data)
 	c.commands[op.sum].sent++
-	if err := propose(data); err != nil {
+	err = propose(data)
+	if err != nil {
 		c.recordRejection(op)
 		return err
 	}
@@ -101,8 +111,8 @@ func (c *clients) recordExpiry(op *operation, deleted bool) {
 	p.check(c.w, op.ifIndex)
 }
 
-// renew has a server renew a key. As in package cluster, the server first confirms that it is
-// still the leader.
+// renew has a server restart a key's TTL. Only the leader runs TTL timers, and a renewal adds no log
+// entry. So the server first confirms that it is still the leader, with ReadAsLeader.
 func (c *clients) renew(op *operation, then func(*operation)) {
 	n := op.node
 	c.w.hashEvent("is asked to renew", n, uint64(len(c.history)))
@@ -117,12 +127,13 @@ func (c *clients) renew(op *operation, then func(*operation)) {
 func (c *clients) finishRenewal(op *operation, err error, then func(*operation)) {
 	var setIndex raft.Index
 	var ttl int
-	var settled bool // The store does not settle a renewal while the key's deletion is in the log.
+	var settled bool // The result is not settled while the key's deletion is in flight.
 	rejected := errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrNoLeader) ||
 		errors.Is(err, raft.ErrBusy) || errors.Is(err, raft.ErrStopped)
 	switch {
 	case err == nil:
-		setIndex, ttl, settled = op.node.store.Renew(op.key, 0)
+		const anyIndex = 0 // The renewal has no condition.
+		setIndex, ttl, settled = op.node.store.Renew(op.key, anyIndex)
 		if !settled {
 			c.w.marks.hit(markRenewalWaits)
 		}
@@ -145,10 +156,15 @@ func (c *clients) finishRenewal(op *operation, err error, then func(*operation))
 	c.finish(op, then)
 }
 
-// checkExpiry checks that all keys with a TTL are deleted once nobody renews them. It allows one
-// and a half times the longest TTL, plus two seconds. If a delayed message deposes the leader, the
-// time limit starts again, because the next leader restarts all TTL timers.
+// checkExpiry checks that all keys with a TTL are deleted once nobody renews them. If a delayed
+// message deposes the leader, the time limit starts again, because the next leader restarts all TTL
+// timers.
 func (w *world) checkExpiry() {
+	const (
+		// The limit is one and a half times the longest TTL, plus two seconds.
+		timeToExpire = (maxTTL*3/2 + 2) * second
+		pollInterval = 10 * tickPeriod
+	)
 	var term raft.Term
 	var limit int64
 	for {
@@ -156,14 +172,15 @@ func (w *world) checkExpiry() {
 		leader := w.establishedLeader()
 		if leader.view.Term != term {
 			term = leader.view.Term
-			limit = w.now + (maxTTL*3/2+2)*second + 2*w.profile.slowRound()
+			limit = w.now + timeToExpire + 2*w.profile.slowRound()
 		}
 		switch {
 		case leader.store.Expiring() == 0:
 			return
 		case w.now >= limit:
-			failProgress(liveness, "without faults, %d keys do not expire%s", leader.store.Expiring(), w.describeServers())
+			failProgress(liveness, "without faults, %d keys do not expire%s",
+				leader.store.Expiring(), w.describeServers())
 		}
-		w.runUntil(w.now + 10*tickPeriod)
+		w.runUntil(w.now + pollInterval)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
+// This file tests how a run is printed, and how its failure is classified and described.
 func TestRunIsPrintedLikeATranscriptAndKeepsItsHash(t *testing.T) {
 	var events strings.Builder
 	printed, silent := quietWorld(), quietWorld()
@@ -23,31 +24,45 @@ func TestRunIsPrintedLikeATranscriptAndKeepsItsHash(t *testing.T) {
 }
 
 func TestExcerptKeepsEarlyEventsThatConcernTheFailure(t *testing.T) {
-	const important = "n1 ⇐ n2  HeartbeatReply\nn3 CRASHES\nn2 WINS term 3\nclient: set x=1 at n2: done at 4\n"
-	events := important + strings.Repeat("n2 → n3  Heartbeat\n", 500)
-	text := excerpt(events, &Failure{Detail: `n1 misses "set x=1 at n2"`})
+	const important = "n1 ⇐ n2  HeartbeatReply\n" + // The failure names n1.
+		"n3 CRASHES\n" +
+		"n2 WINS term 3\n" +
+		"client: set x=1 at n2: done at 4\n" // The failure quotes this operation.
+	noise := strings.Repeat("n2 → n3  Heartbeat\n", 500)
+
+	text := excerpt(important+noise, &Failure{Detail: `n1 misses "set x=1 at n2"`})
+
 	assert.Contains(t, text, important)
-	assert.Less(t, strings.Count(text, "\n"), 30)
+	assert.Less(t, strings.Count(text, "\n"), 30, "most of the noise is left out")
 }
 
 func TestPanicIsReportedWithItsFunction(t *testing.T) {
 	s := NewStage(StageOptions{Voters: 1})
 	defer s.Abandon()
-	s.do(func() { (*raft.Raft)(nil).Tick() })
+	var nilCore *raft.Raft
+	s.do(func() { nilCore.Tick() })
 	assert.Regexp(t, `^CHECK FAILED: panic: .*\n    in raft\.\(\*Raft\)\.\w+ \(\w+\.go:\d+\)\n`, s.Failure().Error())
 }
 
 func TestContradictionNamesTheReadAndTheWrite(t *testing.T) {
 	at := func(time int64, kind operationKind, value string) porcupine.Operation {
-		return porcupine.Operation{Call: time, Return: time, Input: &operation{kind: kind, key: "x", value: value, outcome: outcomeDone}}
+		op := &operation{kind: kind, key: "x", value: value, outcome: outcomeDone}
+		return porcupine.Operation{Call: time, Return: time, Input: op}
 	}
-	history := []porcupine.Operation{at(1, opSet, "a"), at(3, opSet, "b"), at(6, opSet, "c"), at(4, opGet, "b"), at(5, opGet, "a")}
+	history := []porcupine.Operation{
+		at(1, opSet, "a"),
+		at(3, opSet, "b"),
+		at(6, opSet, "c"),
+		at(4, opGet, "b"),
+		at(5, opGet, "a"), // This read is stale.
+	}
 	assert.Equal(t, `; when "get x: a" began, the latest committed write was "set x=b"`, contradiction(history))
 }
 
-// waitForever and waitTooLong miss a time limit.
+// waitForever waits for something that never happens.
 func (w *world) waitForever() { w.waitUntil(w.now, "nothing happens", func() bool { return false }) }
 
+// waitTooLong waits for something that happens just after its time limit.
 func (w *world) waitTooLong() {
 	limit := w.now
 	w.waitUntil(limit, "nothing happens", func() bool { return w.now > limit })
@@ -55,7 +70,8 @@ func (w *world) waitTooLong() {
 
 func TestClusterThatIsLateIsSlower(t *testing.T) {
 	w := quietWorld()
-	assert.Equal(t, verdict.Slower, w.judge(w.waitTooLong).Kind)
+	f := w.judge(w.waitTooLong)
+	assert.Equal(t, verdict.Slower, f.Kind)
 }
 
 func TestClusterThatIsStuckShowsEachServer(t *testing.T) {
@@ -66,10 +82,12 @@ func TestClusterThatIsStuckShowsEachServer(t *testing.T) {
 }
 
 func TestMissedTimeLimitHidesNoWrongResult(t *testing.T) {
-	for _, wait := range []func(*world){(*world).waitForever, (*world).waitTooLong} {
+	waits := []func(*world){(*world).waitForever, (*world).waitTooLong}
+	for _, wait := range waits {
 		w := quietWorld()
+		wrongRead := &operation{kind: opGet, key: "x", value: "never written", outcome: outcomeDone}
+		w.clients.history = append(w.clients.history, wrongRead)
 		f := w.judge(func() {
-			w.clients.history = append(w.clients.history, &operation{kind: opGet, key: "x", value: "never written", outcome: outcomeDone})
 			wait(w)
 			w.checkResults()
 		})

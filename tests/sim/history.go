@@ -13,8 +13,8 @@ import (
 // real time, so it is far longer than a check takes even on an overloaded machine.
 const historyTimeout = 5 * time.Minute
 
-// registerModel is the sequential model of one key. Its state is the key's value, or "" for no
-// value.
+// registerModel tells Porcupine, the linearizability checker, how one key behaves. The state is the
+// key's value, or "" for no value. Step returns whether an operation is legal, and the next state.
 var registerModel = porcupine.Model{
 	Init: func() any { return "" },
 	Step: func(state, input, _ any) (bool, any) {
@@ -24,7 +24,7 @@ var registerModel = porcupine.Model{
 			return true, op.value
 		case opDel:
 			return true, ""
-		default:
+		default: // A read is legal if it found the current value.
 			return state.(string) == op.value, state
 		}
 	},
@@ -37,21 +37,22 @@ var registerModel = porcupine.Model{
 // leaves only the reads for the search to place. Otherwise a write with an unknown outcome would
 // overlap all later operations.
 //
-// A keyed write with a position (see idempotency.go) appears once, at its only execution.
-// checkKeyedLinearizable checks that this execution lies between the first attempt and the final result.
+// A write with an idempotency key appears wherever it changed the store. checkKeyedLinearizable checks
+// how its attempts relate to that execution.
 func (c *clients) checkHistory() {
 	c.checkKeyedLinearizable()
-	var keys []string
-	byKey := map[string][]porcupine.Operation{} // iterated through keys, for a deterministic order
+	var keys []string // The keys of byKey, in a deterministic order.
+	byKey := map[string][]porcupine.Operation{}
 	add := func(op *operation, from, to int64) {
 		if byKey[op.key] == nil {
 			keys = append(keys, op.key)
 		}
-		byKey[op.key] = append(byKey[op.key], porcupine.Operation{ClientId: op.client, Input: op, Call: from, Return: to})
+		timed := porcupine.Operation{ClientId: op.client, Input: op, Call: from, Return: to}
+		byKey[op.key] = append(byKey[op.key], timed)
 	}
-	for _, e := range c.effects {
-		if e.changed {
-			add(e.op, e.at, e.at)
+	for _, write := range c.effects {
+		if write.changed {
+			add(write.op, write.at, write.at)
 		}
 	}
 	for _, op := range c.history {
@@ -63,17 +64,25 @@ func (c *clients) checkHistory() {
 		}
 	}
 	for _, key := range keys {
-		switch porcupine.CheckOperationsTimeout(registerModel, byKey[key], historyTimeout) {
-		case porcupine.Illegal:
-			fail(linearizability, "no order of the operations on %s explains what its clients were told%s", key, contradiction(byKey[key]))
-		case porcupine.Unknown:
-			failProgress(linearizability, "the history of %s could not be checked in %v", key, historyTimeout)
-		}
+		checkHistoryOfKey(key, byKey[key])
+	}
+}
+
+// checkHistoryOfKey has Porcupine search for an order of one key's operations that explains all reads.
+func checkHistoryOfKey(key string, history []porcupine.Operation) {
+	result := porcupine.CheckOperationsTimeout(registerModel, history, historyTimeout)
+	switch result {
+	case porcupine.Illegal:
+		fail(linearizability, "no order of the operations on %s explains what its clients were told%s",
+			key, contradiction(history))
+	case porcupine.Unknown:
+		failProgress(linearizability, "the history of %s could not be checked in %v", key, historyTimeout)
 	}
 }
 
 // contradiction describes the first read of a value that its key did not have at any moment during the
-// read. The history lists the key's writes in the order of their commits, and then its reads.
+// read. It returns a clause for the end of a failure, or "" if no single read is wrong by itself. The
+// history must list the key's writes in the order of their commits, and then its reads.
 func contradiction(history []porcupine.Operation) string {
 	var writes []porcupine.Operation
 	for _, o := range history {
@@ -82,7 +91,8 @@ func contradiction(history []porcupine.Operation) string {
 			writes = append(writes, o)
 			continue
 		}
-		if porcupine.CheckOperations(registerModel, append(writes, o)) {
+		isExplained := porcupine.CheckOperations(registerModel, append(writes, o))
+		if isExplained {
 			continue
 		}
 		before := "no write had changed the key"

@@ -22,10 +22,10 @@ type keyedWrite struct {
 	request kvstore.Idempotency
 	sentAt  int64 // the virtual time of the first attempt
 
-	// call and ret are the times of the first attempt and of the final result, on the clients'
-	// logical clock. While the client has no final result, ret is 0.
-	call, ret int64
-	final     kvstore.Result
+	// calledAt and returnedAt are the times of the first attempt and of the final result, on the
+	// clients' logical clock. While the client has no final result, returnedAt is 0.
+	calledAt, returnedAt int64
+	final                kvstore.Result
 
 	// The remaining fields describe the write's latest execution. Only a write without a position
 	// may be executed more than once.
@@ -36,16 +36,19 @@ type keyedWrite struct {
 
 const (
 	maxKeyedAttempts = 6
-	keyedRetryDelay  = 50 * millisecond
+	keyedRetryDelay  = 50 * millisecond // the mean delay before a retry
+
+	keyedConditionOneIn = 3 // One in this many keyed writes has a condition.
+	noPositionOneIn     = 5 // One in this many keyed writes has no position.
+	keyedCopyOneIn      = 3 // One in this many attempts is sent twice.
 )
 
-// drawHasIdempotencyKey decides whether a write gets an idempotency key. In a run with mixed versions, clients
-// use no keys until a cluster version that supports them is committed.
+// drawHasIdempotencyKey decides whether a write gets an idempotency key. In a run with mixed
+// versions, clients use no keys until a cluster version that supports them is committed.
 func (c *clients) drawHasIdempotencyKey() bool {
 	p := &c.w.profile
-	confs := c.w.check.configurations
 	mixedVersions := p.raiseEvery != 0
-	raised := len(confs) > 0 && confs[len(confs)-1].Version >= kvstore.IdempotencyVersion
+	raised := newestConfiguration(c.w.check.configurations).Version >= kvstore.IdempotencyVersion
 	if mixedVersions && !raised {
 		return false
 	}
@@ -59,17 +62,17 @@ func (c *clients) beginKeyed(op *operation) {
 	write := op.keyed
 	c.clock++
 	write.name = fmt.Sprintf("i%d", c.clock)
-	write.call = c.clock
+	write.calledAt = c.clock
 	write.sentAt = w.now
 	if op.kind == opSet {
 		op.value = write.name
 	}
-	if w.rand.IntN(3) == 0 {
+	if w.rand.oneIn(keyedConditionOneIn) {
 		op.conditional, op.ifIndex = true, c.keyIndex[op.key]
 	}
 	write.request.ID = kvstore.NewRequestID(write.name, op.operations())
 	write.request.Window = uint32(w.profile.window)
-	if w.rand.IntN(5) > 0 {
+	if !w.rand.oneIn(noPositionOneIn) {
 		write.request.Position, write.request.HasPosition = c.lastKnown, true
 	}
 	c.keyed = append(c.keyed, write)
@@ -81,8 +84,9 @@ func (c *clients) beginKeyed(op *operation) {
 // keep arriving after the client has begun its next operation.
 func (c *clients) retryKeyed(op *operation, attemptsLeft int) {
 	w := c.w
+	// The client goes on when the attempt ends or times out, whichever happens first.
 	next := sync.OnceFunc(func() {
-		if op.keyed.ret > 0 || attemptsLeft == 1 {
+		if op.keyed.returnedAt > 0 || attemptsLeft == 1 {
 			c.scheduleOperation(op.client)
 			return
 		}
@@ -90,19 +94,21 @@ func (c *clients) retryKeyed(op *operation, attemptsLeft int) {
 	})
 	c.sendKeyed(*op, next)
 	w.schedule(w.profile.clientTimeout, next)
-	if w.rand.IntN(3) == 0 {
-		w.schedule(w.rand.exponential(w.profile.copyDelay), func() { c.sendKeyed(*op, func() {}) })
+	if w.rand.oneIn(keyedCopyOneIn) {
+		sendCopy := func() { c.sendKeyed(*op, func() {}) } // No client waits for the copy.
+		w.schedule(w.rand.exponential(w.profile.copyDelay), sendCopy)
 	}
 }
 
-// sendKeyed sends one attempt, either straight to a server or as an accepted write (noderetries.go).
+// sendKeyed sends one attempt, either straight to a server or through a node that retries it (see
+// noderetries.go). It takes op by value, because each attempt needs an operation of its own.
 func (c *clients) sendKeyed(op operation, then func()) {
 	w := c.w
 	if w.faultFree {
 		return
 	}
 	op.node = w.nodes[c.leaderHints[op.client]]
-	if w.rand.IntN(5) == 0 || !op.node.up {
+	if w.rand.oneIn(strayAttemptOneIn) || !op.node.up {
 		op.node = w.anyNode()
 	}
 	send := c.submit
@@ -116,10 +122,10 @@ func (c *clients) sendKeyed(op operation, then func()) {
 // recordResult records the first result that reaches the client as the final result, which ends the
 // retries. Every outcome except UnknownSession is final, even StalePosition.
 func (write *keyedWrite) recordResult(op *operation) {
-	if write.ret == 0 && op.result.Outcome != kvstore.UnknownSession {
-		write.ret = op.returnedAt
+	if write.returnedAt == 0 && op.result.Outcome != kvstore.UnknownSession {
+		write.returnedAt = op.returnedAt
 		write.final = op.result
-		write.final.Replayed = false
+		write.final.Replayed = false // A replay must equal the original result in all else.
 	}
 }
 
@@ -129,6 +135,7 @@ func (write *keyedWrite) recordResult(op *operation) {
 func (c *clients) checkKeyed(op *operation, i raft.Index, before keyState, result kvstore.Result) {
 	write := op.keyed
 	marks := c.w.marks
+	// The store remembers only the latest executions, as many as fit in its window.
 	evicted := max(0, len(c.executions)-c.w.profile.window)
 	var floor raft.Index
 	if evicted > 0 {
@@ -137,7 +144,8 @@ func (c *clients) checkKeyed(op *operation, i raft.Index, before keyState, resul
 	executed := !result.Replayed && result.Outcome != kvstore.StalePosition
 	executedBefore := write.ordinal > 0
 	if executed && executedBefore && write.request.HasPosition {
-		fail(oncePerKey, "%s is executed at %d with %v, and again at %d with %v", write.name, write.index, write.result, i, result)
+		fail(oncePerKey, "%s is executed at %d with %v, and again at %d with %v",
+			write.name, write.index, write.result, i, result)
 	}
 
 	want := kvstore.Result{Outcome: kvstore.Done, Index: i}
@@ -155,11 +163,12 @@ func (c *clients) checkKeyed(op *operation, i raft.Index, before keyState, resul
 		if executedBefore {
 			marks.hit(markStaleAfterEviction)
 		}
-	case op.conditional && before.index != op.ifIndex:
+	case !op.conditionHolds(before):
 		want = kvstore.Result{Outcome: kvstore.ConditionFailed, Index: before.index}
 	}
 	if result != want {
-		fail(keyedResult, "%s has the result %v at %d instead of %v; the floor is %d", write.name, result, i, want, floor)
+		fail(keyedResult, "%s has the result %v at %d instead of %v; the floor is %d",
+			write.name, result, i, want, floor)
 	}
 
 	if executed {
@@ -191,14 +200,15 @@ func (n *node) markKeyed(write *keyedWrite, result kvstore.Result) {
 // may be executed at any later time, or never.
 func (c *clients) checkKeyedLinearizable() {
 	for _, write := range c.keyed {
-		outcomeUnknown := write.ret == 0 || write.final.Outcome == kvstore.StalePosition
+		outcomeUnknown := write.returnedAt == 0 || write.final.Outcome == kvstore.StalePosition
 		if !write.request.HasPosition || outcomeUnknown {
 			continue
 		}
 		e := c.effectAt(write.index)
-		executedInTime := e != nil && write.call <= e.at && e.at <= write.ret
+		executedInTime := e != nil && write.calledAt <= e.at && e.at <= write.returnedAt
 		if !executedInTime || write.final != write.result {
-			fail(linearizability, "%s ends in %v, which its execution at %d with %v does not explain", write.name, write.final, write.index, write.result)
+			fail(linearizability, "%s ends in %v, which its execution at %d with %v does not explain",
+				write.name, write.final, write.index, write.result)
 		}
 	}
 }

@@ -9,14 +9,19 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// This file holds the worlds and helpers that the tests of this package share.
 // stillWorld returns a world whose servers have not been started.
 func stillWorld(nodes int, p profile) *world {
-	p.nodes, p.founders, p.clients, p.keys, p.segmentBytes = nodes, nodes, 1, 1, 4<<10
+	p.nodes, p.founders = nodes, nodes
+	p.clients = 1
+	p.keys = 1
+	p.segmentBytes = 4 << 10
 	p.raft = raft.Config{ElectionTicks: electionTicks, HeartbeatTicks: 5}
 	return newWorld(Options{Seed: 1}, p)
 }
 
-// quietWorld returns a world with three servers that have just started.
+// quietWorld returns a world with three servers that have just started. It has no clients and no
+// faults.
 func quietWorld() *world {
 	w := stillWorld(3, profile{callDeadline: second})
 	w.format()
@@ -26,14 +31,18 @@ func quietWorld() *world {
 	return w
 }
 
-// committedWorld returns a quietWorld and its server n1. The first configuration and one command
-// are committed, and both are on n1's disk.
+// committedWorld returns a quietWorld and its server n1. The checker believes that the configuration
+// 1@1 and the command 2@2 are committed, and that both are on n1's disk. The server itself, and the
+// checker's view of its memory, have only the configuration.
 func committedWorld() (*world, *node) {
 	w := quietWorld()
 	n := w.nodes[0]
 	w.check.trackDurableSave(n, raft.Save{Seq: 1, Term: 2, Entries: []raft.Entry{entry(2, 2, "a")}})
-	w.check.committed = []commitment{{n.model.durable.at(1), 1}, {n.model.durable.at(2), 2}}
-	w.check.configurations = []configurationAt{{1, n.view.Configuration}}
+	w.check.committed = []commitment{
+		{entryID: n.model.durable.at(1), inTerm: 1},
+		{entryID: n.model.durable.at(2), inTerm: 2},
+	}
+	w.check.configurations = []configurationAt{{index: 1, Configuration: n.view.Configuration}}
 	n.model.submitted = n.model.durable.clone()
 	return w, n
 }
@@ -41,9 +50,10 @@ func committedWorld() (*world, *node) {
 // busyWorld returns a world without faults, in which clients send requests, and its leader.
 func busyWorld(t *testing.T, seed uint64, nodes int) (w *world, leader *node) {
 	w = newWorld(Options{Seed: seed}, profile{
-		nodes: nodes, founders: nodes, faultTime: second, segmentBytes: 64 << 10,
+		nodes: nodes, founders: nodes, faultTime: second,
 		raft: raft.Config{ElectionTicks: electionTicks, HeartbeatTicks: 5}, readTimeoutTicks: 200,
-		delayMin: 500, delayMean: 1500, diskMin: 100, diskMean: 300, callDeadline: 200 * millisecond, refuseConnections: true,
+		delayMin: 500, delayMean: 1500, callDeadline: 200 * millisecond, refuseConnections: true,
+		diskMin: 100, diskMean: 300, segmentBytes: 64 << 10,
 		clients: 6, keys: 3, think: 120 * millisecond, clientTimeout: second, readShare: 400, removeShare: 50,
 	})
 	t.Cleanup(func() { assert.Nil(t, w.slowness) })
@@ -65,6 +75,7 @@ func failing(f func()) (failed check) {
 	return ""
 }
 
+// entry returns a command entry with the given index, term and data.
 func entry(i raft.Index, t raft.Term, value string) raft.Entry {
 	return raft.Entry{Index: i, Term: t, Kind: raft.EntryCommand, Data: []byte(value)}
 }

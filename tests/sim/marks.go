@@ -9,51 +9,66 @@ import (
 	"dbdb/raft"
 )
 
-// This file counts how often interesting situations occur.
+// This file counts how often interesting situations occur. A simulation that passes proves little
+// unless its runs reach the situations in which bugs hide.
 
 // mark is a coverage point: a situation that must occur at least once in a large set of runs. If a
 // mark is never hit, the simulator has stopped testing something, and TestSim fails.
 type mark int
 
+// markNames holds the name of each mark, as the table of counts prints it.
 var markNames []string
 
+// newMark registers a mark. Marks are numbered in the order of their declarations.
 func newMark(name string) mark {
 	markNames = append(markNames, name)
 	return mark(len(markNames) - 1)
 }
 
 var (
-	markUncommittedTail     = newMark("elections won with an uncommitted tail")
-	markGroupCommit         = newMark("several Saves in one frame")
-	markSavesQueued         = newMark("Saves queued behind a write")
-	markReplyBeforeSync     = newMark("heartbeats answered before the disk")
-	markDuplicate           = newMark("packets repeated late")
-	markTornBatch           = newMark("unsynced frames lost at a crash")
-	markTornFrame           = newMark("torn frames repaired")
-	markUnsyncedSurvived    = newMark("unsynced frames that survived")
-	markLoseAll             = newMark("crashes that lost all unsynced") // first of five, indexed by simdisk.CrashPolicy
-	_                       = newMark("crashes that kept a prefix")
-	_                       = newMark("crashes that kept some sectors")
-	_                       = newMark("crashes that kept all")
-	_                       = newMark("processes killed")
-	markCrashInRecovery     = newMark("crashes during recovery")
-	markDiskFailed          = newMark("disks failed")
-	markAllCrashed          = newMark("crashes of all servers")
-	markPartition           = newMark("partitions")
-	markSlowUplink          = newMark("large packets on a slow uplink")
-	markParked              = newMark("links parked")
-	markPaused              = newMark("servers paused")
-	markFalseHint           = newMark("running servers reported as down")
-	markDeposedReader       = newMark("deposed leaders asked to read")
-	markStranded            = newMark("leaders cut off with a minority that reads")
-	markOutcomeUnknown      = newMark("writes of unknown outcome")
-	markConditionFailed     = newMark("conditions that failed")
-	markAnsweredAgain       = newMark("repeated writes answered with their first result")
-	markUnknownSession      = newMark("writes in forgotten sessions")
-	markAcceptedAgain       = newMark("accepted writes that were sent again")
-	markAnsweredInTheEnd    = newMark("accepted writes whose results came after the faults")
-	markWriteLost           = newMark("writes of unknown outcome that were lost")
-	markFollowerRead        = newMark("reads served by followers")
+	// These situations arise when the log, the disk and the network run at different speeds. A frame
+	// is the unit in which the WAL writes one or more Saves.
+	markUncommittedTail = newMark("elections won with an uncommitted tail")
+	markGroupCommit     = newMark("several Saves in one frame")
+	markSavesQueued     = newMark("Saves queued behind a write")
+	markReplyBeforeSync = newMark("heartbeats answered before the disk")
+	markDuplicate       = newMark("packets repeated late")
+
+	// These marks count crashes, and what they leave on a disk.
+	markTornBatch        = newMark("unsynced frames lost at a crash")
+	markTornFrame        = newMark("torn frames repaired")
+	markUnsyncedSurvived = newMark("unsynced frames that survived")
+	// markLoseAll + mark(policy) is the mark of a simdisk.CrashPolicy, so keep these five in order.
+	markLoseAll         = newMark("crashes that lost all unsynced")
+	_                   = newMark("crashes that kept a prefix")
+	_                   = newMark("crashes that kept some sectors")
+	_                   = newMark("crashes that kept all")
+	_                   = newMark("processes killed")
+	markCrashInRecovery = newMark("crashes during recovery")
+	markDiskFailed      = newMark("disks failed")
+	markAllCrashed      = newMark("crashes of all servers")
+
+	// These marks count servers that are cut off or delayed.
+	markPartition     = newMark("partitions")
+	markSlowUplink    = newMark("large packets on a slow uplink")
+	markParked        = newMark("links parked")
+	markPaused        = newMark("servers paused")
+	markFalseHint     = newMark("running servers reported as down")
+	markDeposedReader = newMark("deposed leaders asked to read")
+	markStranded      = newMark("leaders cut off with a minority that reads")
+
+	// These marks count what happens to the clients' requests. An accepted write is a write that a
+	// node retries for its client (see noderetries.go).
+	markOutcomeUnknown   = newMark("writes of unknown outcome")
+	markConditionFailed  = newMark("conditions that failed")
+	markAnsweredAgain    = newMark("repeated writes answered with their first result")
+	markUnknownSession   = newMark("writes in forgotten sessions")
+	markAcceptedAgain    = newMark("accepted writes that were sent again")
+	markAnsweredInTheEnd = newMark("accepted writes whose results came after the faults")
+	markWriteLost        = newMark("writes of unknown outcome that were lost")
+	markFollowerRead     = newMark("reads served by followers")
+
+	// These marks count snapshots that are taken, sent and installed.
 	markSnapshotFailed      = newMark("snapshots that failed")
 	markOwnSnapshotObsolete = newMark("own snapshots that were older than a received one")
 	markLaterChunk          = newMark("chunks after the first")
@@ -62,58 +77,78 @@ var (
 	markInstalledDivergent  = newMark("snapshots installed over a divergent log")
 	markInstalledSuffix     = newMark("snapshots installed with entries after them")
 	markSegmentsRemoved     = newMark("segments removed")
-	markRaised              = newMark("versions of clusters raised")
-	markLeftBehind          = newMark("servers of an earlier version left behind")
+
+	// These marks count upgrades (see versions.go).
+	markRaised     = newMark("versions of clusters raised")
+	markLeftBehind = newMark("servers of an earlier version left behind")
+
+	// These marks count crashes and restarts around the switch to a new snapshot.
 	markCutInSwitch         = newMark("power cuts while a snapshot came into force")
 	markSwitchSurvived      = newMark("snapshots in force although their Save was not known to be durable")
 	markRestartFromSnapshot = newMark("restarts from a snapshot")
-	markReAdded             = newMark("removed servers added again")
-	markWiped               = newMark("machines wiped")
-	markChangeWaits         = newMark("changes that waited for another")
-	markTransferDone        = newMark("leaderships transferred")
-	markLinkFull            = newMark("packets lost to a full link")
-	markOneWay              = newMark("partitions in one direction")
-	markRing                = newMark("partitions in which each server hears another majority")
-	markSwizzle             = newMark("links stopped one by one")
-	markFlip                = newMark("bits flipped")
-	markLostWrite           = newMark("writes lost after their sync")
-	markMisdirected         = newMark("writes misdirected")
-	markCorruptionDetected  = newMark("damaged servers that refused to start")
-	markHarmlessCorruption  = newMark("damaged servers that lost nothing")
-	markCorruptedReplaced   = newMark("damaged servers replaced")
-	markReadError           = newMark("starts that failed to read")
-	markDiskFull            = newMark("disks filled")
-	markNoRoomToStart       = newMark("starts that failed because the disk was full")
-	markDiskSlow            = newMark("disks slow for a while")
-	markDiskHung            = newMark("disks that hang for a while")
-	markEarlyElection       = newMark("election timers that fired early")
-	markEarlyHeartbeat      = newMark("heartbeat timers that fired early")
-	markTickedTwice         = newMark("double ticks")
-	markSnapshotNow         = newMark("snapshots taken of a short log")
-	markLateSyncReport      = newMark("syncs reported late")
-	markLateReply           = newMark("replies that left late")
-	markRepeated            = newMark("writes repeated")
-	markCommittedAgain      = newMark("writes committed more than once")
-	markClientsIdle         = newMark("pauses of all clients")
-	markSurvivors           = newMark("runs in which only a quorum came back")
-	markStaysDown           = newMark("servers down until the end") // first of six, indexed by permanentFault
-	_                       = newMark("servers cut off until the end")
-	_                       = newMark("servers paused until the end")
-	_                       = newMark("servers not heard until the end")
-	_                       = newMark("servers that hear no other until the end")
-	_                       = newMark("disks that hang until the end")
-	markVoteRefusedForLog   = newMark("votes refused because of the log")
-	markLargeBatch          = newMark("candidates whose Flush was late")
-	markLedBetweenFlushes   = newMark("leaderships that began and ended between two Flushes")
-	markCopiesMixed         = newMark("logs with a frame of another copy")
-	markTakenAddress        = newMark("calls to an address that another server has")
-	markLearnerElected      = newMark("servers elected that took themselves for learners")
-	markDestroyed           = newMark("machines destroyed")
-	markExpired             = newMark("keys expired")
-	markSavedFromExpiry     = newMark("keys set again while their deletion was in the log")
-	markRenewed             = newMark("keys renewed")
-	markRenewalWaits        = newMark("renewals that met a deletion in the log")
 
+	// These marks count the operator's changes.
+	markReAdded      = newMark("removed servers added again")
+	markWiped        = newMark("machines wiped")
+	markChangeWaits  = newMark("changes that waited for another")
+	markTransferDone = newMark("leaderships transferred")
+
+	// These marks count the unusual faults of the network.
+	markLinkFull = newMark("packets lost to a full link")
+	markOneWay   = newMark("partitions in one direction")
+	markRing     = newMark("partitions in which each server hears another majority")
+	markSwizzle  = newMark("links stopped one by one")
+
+	// These marks count disks that corrupt data, fail, fill up or slow down.
+	markFlip               = newMark("bits flipped")
+	markLostWrite          = newMark("writes lost after their sync")
+	markMisdirected        = newMark("writes misdirected")
+	markCorruptionDetected = newMark("damaged servers that refused to start")
+	markHarmlessCorruption = newMark("damaged servers that lost nothing")
+	markCorruptedReplaced  = newMark("damaged servers replaced")
+	markReadError          = newMark("starts that failed to read")
+	markDiskFull           = newMark("disks filled")
+	markNoRoomToStart      = newMark("starts that failed because the disk was full")
+	markDiskSlow           = newMark("disks slow for a while")
+	markDiskHung           = newMark("disks that hang for a while")
+
+	// These events are legal, but rare in production.
+	markEarlyElection  = newMark("election timers that fired early")
+	markEarlyHeartbeat = newMark("heartbeat timers that fired early")
+	markTickedTwice    = newMark("double ticks")
+	markSnapshotNow    = newMark("snapshots taken of a short log")
+	markLateSyncReport = newMark("syncs reported late")
+	markLateReply      = newMark("replies that left late")
+	markRepeated       = newMark("writes repeated")
+	markCommittedAgain = newMark("writes committed more than once")
+	markClientsIdle    = newMark("pauses of all clients")
+
+	// These marks count faults that never end (see survivors.go).
+	markSurvivors = newMark("runs in which only a quorum came back")
+	// markStaysDown + mark(fault) is the mark of a permanentFault, so keep these six in order.
+	markStaysDown = newMark("servers down until the end")
+	_             = newMark("servers cut off until the end")
+	_             = newMark("servers paused until the end")
+	_             = newMark("servers not heard until the end")
+	_             = newMark("servers that hear no other until the end")
+	_             = newMark("disks that hang until the end")
+
+	// These marks count corner cases of elections, and of machines that are replaced or lost.
+	markVoteRefusedForLog = newMark("votes refused because of the log")
+	markLargeBatch        = newMark("candidates whose Flush was late")
+	markLedBetweenFlushes = newMark("leaderships that began and ended between two Flushes")
+	markCopiesMixed       = newMark("logs with a frame of another copy")
+	markTakenAddress      = newMark("calls to an address that another server has")
+	markLearnerElected    = newMark("servers elected that took themselves for learners")
+	markDestroyed         = newMark("machines destroyed")
+
+	// These marks count what happens to keys with a TTL (see expiry.go).
+	markExpired         = newMark("keys expired")
+	markSavedFromExpiry = newMark("keys set again while their deletion was in the log")
+	markRenewed         = newMark("keys renewed")
+	markRenewalWaits    = newMark("renewals that met a deletion in the log")
+
+	// These marks count what happens to writes with an idempotency key (see idempotency.go).
 	markReplayed             = newMark("keyed writes replayed")
 	markReplayedFailure      = newMark("failed preconditions replayed")
 	markReplayedAfterRestart = newMark("keyed writes replayed from a snapshot loaded at a restart")
@@ -121,6 +156,21 @@ var (
 	markStaleAfterEviction   = newMark("evicted keyed writes rejected by their position")
 	markKeyedAfterUpgrade    = newMark("keyed writes after an upgrade")
 )
+
+// markOfRule has a mark for each rule by which the core makes a transition.
+var markOfRule = newRuleMarks()
+
+func newRuleMarks() map[raft.Rule]mark {
+	byRule := map[raft.Rule]mark{}
+	rules := slices.Sorted(maps.Keys(rulePhrases))
+	for _, rule := range rules {
+		if rule == raft.RuleLostEntries {
+			continue // A correct server never loses entries.
+		}
+		byRule[rule] = newMark("transitions: " + string(rule))
+	}
+	return byRule
+}
 
 // marks counts how often each mark was hit, in one run or in several runs.
 type marks []int
@@ -147,6 +197,7 @@ func (m marks) missing() []string {
 	return names
 }
 
+// String returns a table with the count and the name of each mark.
 func (m marks) String() string {
 	var b strings.Builder
 	for k, n := range m {
@@ -154,15 +205,3 @@ func (m marks) String() string {
 	}
 	return b.String()
 }
-
-// markOfRule has a mark for each rule by which the core makes a transition.
-var markOfRule = func() map[raft.Rule]mark {
-	marks := map[raft.Rule]mark{}
-	for _, rule := range slices.Sorted(maps.Keys(rulePhrases)) {
-		if rule == raft.RuleLostEntries {
-			continue // A correct server never loses entries.
-		}
-		marks[rule] = newMark("transitions: " + string(rule))
-	}
-	return marks
-}()

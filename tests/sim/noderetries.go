@@ -3,7 +3,6 @@ package sim
 import (
 	"context"
 	"fmt"
-	"iter"
 	"slices"
 
 	"dbdb/kvstore"
@@ -18,14 +17,13 @@ import (
 
 // acceptedWrite is a write that a node retries for its client. Each attempt is a separate operation.
 type acceptedWrite struct {
+	name     string // identifies the write in failures, and is the value of a set
+	keyed    bool   // whether this write is itself one attempt of a keyedWrite
+	attempts int    // how often the node has tried the write, not counting requests to open a session
+	evicted  bool   // whether the latest result said that the node's session had been evicted
 	// backoff is the timeout for the latest attempt. It grows with each attempt after the faults
 	// have ended.
-	backoff  int64
-	name     string
-	keyed    bool // whether this write is itself one attempt of a keyedWrite
-	attempts int
-	// evicted is set if the latest result said that the node's session had been evicted.
-	evicted bool
+	backoff int64
 
 	// finished is set once the client has been given either err or result.
 	finished bool
@@ -42,24 +40,21 @@ const (
 	acceptDeadline = 5 * second
 	// acceptPause is how long a node waits before a retry.
 	acceptPause = 10 * millisecond
+
+	// Before one in this many writes, the accepting node restarts and so loses its session.
+	acceptingRestartOneIn = 50
+	// One in this many accepted writes has a condition.
+	acceptedConditionOneIn = 4
+	// One in this many attempts goes to a random server instead of the presumed leader.
+	strayAttemptOneIn = 5
 )
 
 // accept has a node accept a write and retry it. It calls then when the node returns a result or
 // an error to the client.
 func (c *clients) accept(op *operation, then func(*operation)) {
-	w := c.w
-	write := op.accepted
-	k := op.client % acceptingNodes
-	if op.keyed != nil { // With an idempotency key, a client may send each attempt to another node.
-		k = w.rand.IntN(acceptingNodes)
-	}
-	if c.accepting[k] == nil || w.rand.IntN(50) == 0 { // The node starts or restarts, without a session.
-		c.accepting[k] = nodesession.NewClient()
-		c.accepting[k].Pause = func(ctx context.Context) bool { return ctx.(*task).pause() }
-	}
-	sessionClient := c.accepting[k]
+	sessionClient := c.drawAcceptingNode(op)
 	cmd := c.encodeAccepted(op)
-	w.runTask(acceptDeadline, func(t *task) {
+	c.w.runTask(acceptDeadline, func(t *task) {
 		propose := func(_ context.Context, cmd []byte) (replica.Result, error) {
 			return c.sendAccepted(t, op, cmd)
 		}
@@ -67,22 +62,46 @@ func (c *clients) accept(op *operation, then func(*operation)) {
 		if t.stopped {
 			return
 		}
-		write.finished = true
-		write.err = err
-		if err == nil {
-			write.result, _ = kvstore.DecodeResult(result.Index, result.Value)
-		}
-		if w.faultFree {
-			w.marks.hit(markAnsweredInTheEnd)
-			lostWithSession := err == raft.ErrOutcomeUnknown && write.evicted
-			if err != nil && !lostWithSession {
-				failProgress(acceptedGetsResult, "without faults, %s ends in %v", write.name, err)
-			}
-		}
-		w.hashEvent("client is told", op.node, uint64(write.result.Outcome), uint64(write.result.Index))
-		w.printf("  client: %v: the retries end %s", op, choose(err == nil, "with a result", "in an error"))
+		c.finishAccepted(op, result, err)
 		then(op)
 	})
+}
+
+// drawAcceptingNode chooses the node that accepts a write. The simulator models such a node only by
+// its session client, which is returned.
+func (c *clients) drawAcceptingNode(op *operation) *nodesession.Client {
+	k := op.client % acceptingNodes
+	if op.keyed != nil { // With an idempotency key, a client may send each attempt to another node.
+		k = c.w.rand.IntN(acceptingNodes)
+	}
+	starts := c.accepting[k] == nil || c.w.rand.oneIn(acceptingRestartOneIn)
+	if starts {
+		c.accepting[k] = nodesession.NewClient()
+		c.accepting[k].Pause = func(ctx context.Context) bool { return ctx.(*task).pause() }
+	}
+	return c.accepting[k]
+}
+
+// finishAccepted records what the retry loop has returned. After the faults have ended, the loop may
+// fail only because the store has evicted the session, and the write's result with it.
+func (c *clients) finishAccepted(op *operation, result replica.Result, err error) {
+	w := c.w
+	write := op.accepted
+	write.finished = true
+	write.err = err
+	if err == nil {
+		// checkDone has already checked that the result decodes.
+		write.result, _ = kvstore.DecodeResult(result.Index, result.Value)
+	}
+	if w.faultFree {
+		w.marks.hit(markAnsweredInTheEnd)
+		lostWithSession := err == raft.ErrOutcomeUnknown && write.evicted
+		if err != nil && !lostWithSession {
+			failProgress(acceptedGetsResult, "without faults, %s ends in %v", write.name, err)
+		}
+	}
+	w.hashEvent("client is told", op.node, uint64(write.result.Outcome), uint64(write.result.Index))
+	w.printf("  client: %v: the retries end %s", op, choose(err == nil, "with a result", "in an error"))
 }
 
 // encodeAccepted records a new accepted write, chooses its value and condition, and returns its
@@ -97,7 +116,7 @@ func (c *clients) encodeAccepted(op *operation) []byte {
 	if op.kind == opSet {
 		op.value = op.accepted.name
 	}
-	if c.w.rand.IntN(4) == 0 {
+	if c.w.rand.oneIn(acceptedConditionOneIn) {
 		op.conditional, op.ifIndex = true, c.keyIndex[op.key]
 	}
 	return op.command()
@@ -111,7 +130,8 @@ func (c *clients) sendAccepted(t *task, op *operation, cmd []byte) (replica.Resu
 		if err != raft.ErrNotLeader || !c.w.faultFree {
 			return res, err
 		}
-		if !t.pause() {
+		mayRetry := t.pause()
+		if !mayRetry {
 			return res, err
 		}
 	}
@@ -127,7 +147,7 @@ func (c *clients) attemptAccepted(t *task, op *operation, cmd []byte) (replica.R
 	if slices.Equal(cmd, kvstore.OpenSession()) {
 		attempt = operation{client: op.client, kind: opOpen, accepted: op.accepted}
 	} else {
-		decoded, _ := kvstore.Decode(cmd)
+		decoded, _ := kvstore.Decode(cmd) // The retry loop has just encoded cmd, so it decodes.
 		attempt.session, attempt.slot, attempt.seq = decoded.Session, decoded.Slot, decoded.Seq
 		op.accepted.attempts++
 	}
@@ -139,7 +159,7 @@ func (c *clients) attemptAccepted(t *task, op *operation, cmd []byte) (replica.R
 		return replica.Result{}, raft.ErrNotLeader
 	case c.w.faultFree:
 		attempt.node = leader
-	case c.w.rand.IntN(5) == 0 || !attempt.node.up:
+	case c.w.rand.oneIn(strayAttemptOneIn) || !attempt.node.up:
 		attempt.node = c.w.anyNode()
 	}
 	c.register(&attempt, cmd)
@@ -179,11 +199,15 @@ func (c *clients) checkAccepted() {
 			c.w.marks.hit(markAcceptedAgain)
 		}
 		if !write.resultMatchesEffects() {
-			fail(trueResults, "%s takes effect at %v, and its answer is %v %v", write.name, write.effects, write.result, write.err)
+			fail(trueResults, "%s takes effect at %v, and its answer is %v %v",
+				write.name, write.effects, write.result, write.err)
 		}
 	}
 }
 
+// resultMatchesEffects reports whether the write changed the store exactly where its result says so.
+// A client without a definite result was promised nothing. A replayed or stale result says that this
+// attempt of a keyed write changed nothing.
 func (write *acceptedWrite) resultMatchesEffects() bool {
 	switch {
 	case !write.finished, write.err == raft.ErrOutcomeUnknown:
@@ -194,63 +218,4 @@ func (write *acceptedWrite) resultMatchesEffects() bool {
 		return len(write.effects) == 0
 	}
 	return write.result.Outcome == kvstore.Done && slices.Equal(write.effects, []raft.Index{write.result.Index})
-}
-
-// task runs blocking production code, which would normally have its own goroutine, as a coroutine.
-// A task and the simulator never run at the same time, so the run stays deterministic. The task is
-// also the context of that code, with a deadline in virtual time.
-type task struct {
-	context.Context
-	w        *world
-	deadline int64
-	stopped  bool // whether the run ended while the task was waiting
-	// yield suspends the task and has the simulator call begin. It returns false if the run ends.
-	yield func(begin func(resume func())) bool
-}
-
-// runTask starts do as a task, and returns when the task first waits or finishes.
-func (w *world) runTask(timeout int64, do func(*task)) {
-	t := &task{Context: context.Background(), w: w, deadline: w.now + timeout}
-	next, stop := iter.Pull(func(yield func(func(func())) bool) {
-		t.yield = yield
-		do(t)
-	})
-	w.taskStoppers = append(w.taskStoppers, stop)
-	var step func()
-	step = func() {
-		begin, waiting := next()
-		if waiting {
-			resume := func() { w.schedule(0, step) }
-			begin(resume)
-		}
-	}
-	step()
-}
-
-// await calls begin to start an asynchronous operation, and suspends the task until that operation
-// calls resume.
-func (t *task) await(begin func(resume func())) {
-	if t.stopped {
-		return
-	}
-	resumed := t.yield(begin)
-	t.stopped = !resumed
-}
-
-// Err implements context.Context. The deadline no longer applies after the faults have ended,
-// because every write must then get its result.
-func (t *task) Err() error {
-	timedOut := !t.w.faultFree && t.w.now >= t.deadline
-	if t.stopped || timedOut {
-		return context.DeadlineExceeded
-	}
-	return nil
-}
-
-// pause waits before a retry, and reports whether the task may continue.
-func (t *task) pause() bool {
-	if t.Err() == nil {
-		t.await(func(resume func()) { t.w.schedule(acceptPause, resume) })
-	}
-	return t.Err() == nil
 }

@@ -20,7 +20,16 @@ type recorder struct{ commands []string }
 
 // newRecorder returns a recorder whose first commands set up a cluster like that of w.
 func newRecorder(w *world) *recorder {
-	p := &w.profile
+	r := &recorder{commands: []string{clusterCommand(&w.profile)}}
+	// A script's disks write at once by default. Slow disks let it say when each write happens.
+	for place := range w.profile.nodes {
+		r.write("slow n%d log", place+1)
+	}
+	return r
+}
+
+// clusterCommand returns the command that creates a cluster with the settings of a profile.
+func clusterCommand(p *profile) string {
 	line := fmt.Sprintf("cluster %d", p.founders)
 	if spares := p.nodes - p.founders; spares > 0 {
 		line += fmt.Sprintf(" spares=%d", spares)
@@ -29,10 +38,11 @@ func newRecorder(w *world) *recorder {
 	if p.raft.MaxBatchBytes > 0 {
 		line += fmt.Sprintf(" batch=%d", p.raft.MaxBatchBytes)
 	}
-	if p.snapshotBytes < noSnapshots {
+	takesSnapshots := p.snapshotBytes < noSnapshots
+	if takesSnapshots {
 		var names []string
-		for n := range p.nodes {
-			names = append(names, fmt.Sprintf("n%d", n+1))
+		for place := range p.nodes {
+			names = append(names, fmt.Sprintf("n%d", place+1))
 		}
 		line += fmt.Sprintf(" chunk=%d compacting=(%s)", p.chunkBytes, strings.Join(names, ", "))
 	}
@@ -42,13 +52,10 @@ func newRecorder(w *world) *recorder {
 	if !p.raft.NoCheckQuorum {
 		line += " check-quorum"
 	}
-	r := &recorder{commands: []string{line}}
-	for n := range p.nodes {
-		r.write("slow n%d log", n+1)
-	}
-	return r
+	return line
 }
 
+// write appends one command to the script.
 func (r *recorder) write(format string, args ...any) {
 	if r != nil {
 		r.commands = append(r.commands, fmt.Sprintf(format, args...))
@@ -60,8 +67,11 @@ func (r *recorder) message(verb string, m Message) {
 	r.write("%s one %v", verb, m.Select)
 }
 
-// arrival records the delivery of a request, and stores the number of the new line in *line. If
-// the request has arrived before, the earlier line becomes a "repeat", which leaves it in flight.
+// arrival records the delivery of a request. The caller keeps *line for each request: it is the index
+// of the command that last delivered the request, or 0 before the first delivery.
+//
+// The network may deliver a request twice, but the command "deliver" consumes it. So the earlier
+// command becomes a "repeat", which leaves the request in flight.
 func (r *recorder) arrival(line *int, from, to *node, args any) {
 	if r == nil {
 		return
@@ -81,6 +91,7 @@ func (r *recorder) rule(n *node, e raft.Event) {
 	case raft.RuleLeaderDown:
 		r.write("suspect %v at %v", n.w.find(e.Peer), n)
 	case raft.RuleQuorumLost, raft.RuleCommitStalled, raft.RuleTransferOver:
+		// No command fires these timers directly, so the script lets a whole timeout pass.
 		r.write("tick %v %d", n, electionTicks)
 	}
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // This file exports what each client of a Stage knows about its request, which the playground's web UI
-// draws.
+// draws. Every request of a script counts as a client of its own, and so does every retry.
 
 // ClientOutcome is what a client knows about its request. The web UI uses the same strings.
 type ClientOutcome string
@@ -25,9 +25,10 @@ type ClientState struct {
 	Request string        `json:"request"` // such as "write x=1" or "read x"
 	Outcome ClientOutcome `json:"outcome"`
 	Detail  string        `json:"detail,omitempty"` // the value that a read found, or the reason for the outcome
-	// IsRetried is set once the client has sent the request again, and so no longer waits for this answer.
+	// IsRetried is set once the client has sent the request again, and so no longer waits for this
+	// answer.
 	IsRetried bool `json:"retried,omitempty"`
-	// Harm is set only by JudgedClients.
+	// Harm says how the client's result was wrong, if it was. Only JudgedClients sets it.
 	Harm Harm `json:"harm,omitempty"`
 }
 
@@ -42,7 +43,7 @@ type stageClient struct {
 
 // Clients returns the state of each client, in the order of their requests.
 func (s *Stage) Clients() []ClientState {
-	all := []ClientState{}
+	all := []ClientState{} // The web UI needs [] in JSON, and not null.
 	for k, c := range s.clients {
 		isRetry := slices.ContainsFunc(s.clients[:k], c.hasSameRequest)
 		state := ClientState{Server: c.op.node.place + 1, Request: c.request(isRetry)}
@@ -53,11 +54,15 @@ func (s *Stage) Clients() []ClientState {
 	return all
 }
 
+// hasSameRequest reports whether two clients have sent the same write. Only a session can show that:
+// a retry repeats the session, the slot and the sequence number.
 func (c stageClient) hasSameRequest(other stageClient) bool {
 	a, b := c.op, other.op
 	return a.session > 0 && a.session == b.session && a.slot == b.slot && a.seq == b.seq
 }
 
+// request returns the text for ClientState.Request. A write in a session shows its sequence number,
+// as in "retry x=1 #2".
 func (c stageClient) request(isRetry bool) string {
 	op := c.op
 	switch op.kind {
@@ -74,8 +79,10 @@ func (c stageClient) request(isRetry bool) string {
 	return choose(isRetry, "retry ", "write ") + op.key + "=" + op.value + number
 }
 
+// outcome returns what the client knows, and the text for ClientState.Detail.
 func (c stageClient) outcome() (outcome ClientOutcome, detail string) {
-	op, server := c.op, string(c.op.node.id)
+	op := c.op
+	server := string(op.node.id)
 	switch {
 	case c.wasDown:
 		return Rejected, server + " was down"
@@ -87,7 +94,7 @@ func (c stageClient) outcome() (outcome ClientOutcome, detail string) {
 		return Acknowledged, choose(op.value == "", "no value", op.key+"="+op.value)
 	case op.outcome == outcomeDone:
 		return Acknowledged, ""
-	case op.unknown:
+	case op.unknown: // The server has returned raft.ErrOutcomeUnknown.
 		return Unknown, server + " stepped down"
 	case op.node.generation != c.generation:
 		return Unknown, server + " crashed"

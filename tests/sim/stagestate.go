@@ -2,13 +2,13 @@ package sim
 
 import (
 	"slices"
-	"strings"
 
 	"dbdb/kvstore"
 	"dbdb/raft"
 )
 
 // This file exports the state of a Stage's servers as data, which the playground's web UI draws.
+// Fields with the JSON name "-" are only for Go code, such as package play.
 
 // ServerState is the state of a server at one moment. For a running server it is read from the core,
 // because the checker's view is out of date once a check has failed.
@@ -70,7 +70,7 @@ type PeerState struct {
 	Voter bool        `json:"-"`
 }
 
-// State returns the full state of a server.
+// State returns the full state of a server. A server that is down shows what its disk holds.
 func (s *Stage) State(number int) ServerState {
 	n := s.node(number)
 	durable := &n.model.durable
@@ -90,46 +90,65 @@ func (s *Stage) State(number int) ServerState {
 	state.Snapshot = durable.snapshot
 	if n.up {
 		state.Applied = contentsOf(n.store)
-		log = s.describeCore(&state, n.replica.Raft())
-		state.Disk.Lags = durable.term != state.Term || durable.votedFor != state.Vote || !slices.Equal(durable.log, log)
+		s.describeCore(&state, n)
+		log = s.wholeLog(n.replica.Raft())
+		sameVote := durable.term == state.Term && durable.votedFor == state.Vote
+		state.Disk.Lags = !sameVote || !slices.Equal(durable.log, log)
 	}
 	state.Log = make([]EntryState, len(log))
 	for k, e := range log {
-		state.Log[k] = EntryState{e.term, s.entryText(e), s.isRetry(e, log[:k])}
+		state.Log[k] = EntryState{Term: e.term, Text: s.entryText(e), Retry: s.isRetry(e, log[:k])}
 	}
 	return state
 }
 
-// describeCore fills in state from a running server's memory. It returns the server's whole log,
-// including the entries that the snapshot covers.
-func (s *Stage) describeCore(state *ServerState, core *raft.Raft) []entryID {
+// describeCore fills in state from the memory of n, a running server. It leaves out the log.
+func (s *Stage) describeCore(state *ServerState, n *node) {
+	core := n.replica.Raft()
 	st := core.Status()
 	state.Role = st.State.String()
 	state.Term, state.Vote = st.Term, st.VotedFor
+	state.Votes = len(st.Votes)
 	state.Commit = st.CommitIndex
 	state.LastApplied = st.LastApplied
-	state.Votes = len(st.Votes)
-	state.Quorum = st.Configuration.Quorum()
-	state.Voter = st.Configuration.IsVoter(st.ID)
-	state.IsTransferring = core.Transferring()
-	state.IsReconfiguring = st.ConfigurationIndex > max(st.CommitIndex, 1) || s.node(state.Number).operatorRequests > 0
-	state.Standing = standingOf(st)
-	state.MayCampaign = st.RemovedAt == 0 && (state.Voter || state.Standing == "removed")
 	state.Snapshot = st.SnapshotIndex
+	state.IsTransferring = core.Transferring()
+
+	state.Quorum = st.Configuration.Quorum()
 	for _, m := range st.Configuration.Members {
 		if m.Role == raft.Voter {
 			state.Voters = append(state.Voters, m.ID)
 		}
 	}
+	state.Voter = st.Configuration.IsVoter(st.ID)
+	state.Standing = standingOf(st)
+	knowsRemovalCommitted := st.RemovedAt > 0
+	state.MayCampaign = !knowsRemovalCommitted && (state.Voter || state.Standing == "removed")
+	// The configuration at index 1 founds the cluster, so it is no change.
+	changeUncommitted := st.ConfigurationIndex > max(st.CommitIndex, 1)
+	state.IsReconfiguring = changeUncommitted || n.operatorRequests > 0
+
 	if st.State != raft.Leader {
 		elapsed, timeout := core.ElectionTimer()
 		state.Timer = TimerState{Left: timeout - elapsed, Timeout: timeout, IsLong: timeout >= 2*electionTicks}
 	}
 	for _, p := range st.Peers {
-		state.Peers = append(state.Peers, PeerState{p.ID, s.nextIndex(st.Term, p), p.MatchIndex, st.Configuration.IsVoter(p.ID)})
+		state.Peers = append(state.Peers, PeerState{
+			Name:  p.ID,
+			Next:  s.nextIndex(st.Term, p),
+			Match: p.MatchIndex,
+			Voter: st.Configuration.IsVoter(p.ID),
+		})
 	}
-	committed := s.w.check.committed
-	log := entryIDsOf(committed[:min(int(st.SnapshotIndex), len(committed))])
+}
+
+// wholeLog returns a running server's log from index 1. The server may have discarded the entries that
+// its snapshot covers, so they are taken from the checker's list of committed entries.
+func (s *Stage) wholeLog(core *raft.Raft) []entryID {
+	st := core.Status()
+	checker := s.w.check
+	covered := min(st.SnapshotIndex, checker.lastCommitted())
+	log := entryIDsOf(checker.committed[:covered])
 	for _, e := range core.LogEntries(st.SnapshotIndex+1, st.LastIndex) {
 		log = append(log, entryIDOf(e))
 	}
@@ -140,7 +159,8 @@ func (s *Stage) describeCore(state *ServerState, core *raft.Raft) []entryID {
 // core pipelines entries, so its own nextIndex is already past the entries in flight.
 func (s *Stage) nextIndex(term raft.Term, p raft.PeerStatus) raft.Index {
 	next := p.NextIndex
-	for _, request := range (Select{Label: "AppendEntries", Term: term}).filter(s.requests) {
+	requests := Select{Label: "AppendEntries", Term: term}.filter(s.requests)
+	for _, request := range requests {
 		if request.to.id == p.ID && !request.isAnswered {
 			next = min(next, request.Index)
 		}
@@ -148,6 +168,7 @@ func (s *Stage) nextIndex(term raft.Term, p raft.PeerStatus) raft.Index {
 	return max(next, p.MatchIndex+1)
 }
 
+// standingOf returns the text for ServerState.Standing.
 func standingOf(st raft.Status) string {
 	_, isMember := st.Configuration.Member(st.ID)
 	switch {
@@ -161,17 +182,19 @@ func standingOf(st raft.Status) string {
 	return choose(st.WasMember, "removed", "no member")
 }
 
-// contentsOf omits the values that initialEntry has made up.
+// contentsOf returns a store's keys and values as texts such as x=1. It omits the values that were
+// made up for the initial logs.
 func contentsOf(store *kvstore.Store) (pairs []string) {
-	entries, _ := store.List("", "")
+	entries, _ := store.List("", "") // The empty arguments select all keys.
 	for e := range entries {
-		if !strings.Contains(e.Value, "@") {
+		if !isMadeUpValue(e.Value) {
 			pairs = append(pairs, e.Key+"="+e.Value)
 		}
 	}
 	return pairs
 }
 
+// isRetry reports whether entry e holds a write of a session that is also among the earlier entries.
 func (s *Stage) isRetry(e entryID, earlier []entryID) bool {
 	cmd := s.w.clients.commands[e.sum]
 	isSame := func(other entryID) bool { return other.sum == e.sum }
@@ -180,7 +203,8 @@ func (s *Stage) isRetry(e entryID, earlier []entryID) bool {
 
 // entryText returns the EntryState.Text of an entry.
 func (s *Stage) entryText(e entryID) string {
-	if cmd := s.w.clients.commands[e.sum]; e.kind == raft.EntryCommand && cmd != nil {
+	cmd := s.w.clients.commands[e.sum]
+	if e.kind == raft.EntryCommand && cmd != nil {
 		switch cmd.op.kind {
 		case opSet:
 			return cmd.op.key + "=" + cmd.op.value
@@ -192,6 +216,3 @@ func (s *Stage) entryText(e entryID) string {
 	}
 	return choose(e.kind == raft.EntryConfiguration, "members", "")
 }
-
-// IsCut reports whether messages from one server to another are blocked.
-func (s *Stage) IsCut(from, to int) bool { return s.w.network.cut[from-1][to-1] }

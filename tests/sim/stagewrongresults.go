@@ -8,55 +8,71 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// This file lets a script continue after a violation, and then judges the servers only by what they tell their
-// clients. The playground's films of changed rules need it.
+// This file lets a script continue after a failed check, and then judges the servers only by what they
+// tell their clients. The playground uses it to show what harm a client suffers if a rule of Raft is
+// changed.
 
 // Harm says how a client was given a wrong result. The web UI uses the same strings.
 type Harm string
 
-// A lost write shows as both kinds of harm, because only a read can reveal the loss.
+// A lost write causes both kinds of harm, because only a read can reveal the loss.
 const (
 	WrongRead   Harm = "wrong read"   // No order of the requests explains the value that the read returned.
 	MissedWrite Harm = "missed write" // The write was acknowledged before a wrong read began.
 )
 
-// StopChecks turns off the checks of the servers' steps, so that a script can play on through a violation.
-// The checker learns of no more commits. So a restart, or a snapshot beyond the known commits, can still fail a check.
+// StopChecks turns off the checks of the servers' steps, so that a script can continue through a
+// violation. The checker then learns of no more commits, so a restart, or a snapshot beyond the known
+// commits, can still fail a check.
 func (s *Stage) StopChecks() { s.w.check.isStopped = true }
 
-// JudgedClients is like Clients, but also marks the clients whose results are not linearizable. Unlike
-// checkHistory, it uses nothing but the requests and their results. It does not know about TTLs or initial logs.
+// JudgedClients is like Clients, but also marks the clients whose results are not linearizable.
+// Unlike checkHistory, it uses nothing but the requests and their results. It does not know about
+// TTLs or initial logs.
 func (s *Stage) JudgedClients() []ClientState {
 	states := s.Clients()
+	// Each read is judged together with all writes, and with the earlier reads that were right. So of
+	// two reads that contradict each other, the later read is blamed.
+	rightReads := map[string][]porcupine.Operation{}
+	for _, k := range s.finishedReads() {
+		read := s.clients[k].op
+		timed := porcupine.Operation{Input: read, Call: read.calledAt, Return: read.returnedAt}
+		history := append(s.writesTo(read.key), rightReads[read.key]...)
+		history = append(history, timed)
+		isLinearizable := porcupine.CheckOperations(registerModel, history)
+		if isLinearizable {
+			rightReads[read.key] = append(rightReads[read.key], timed)
+			continue
+		}
+		states[k].Harm = WrongRead
+		writer, found := s.lastAcknowledgedBefore(read)
+		if found && s.clients[writer].op.value != read.value {
+			states[writer].Harm = MissedWrite
+		}
+	}
+	return states
+}
+
+// finishedReads returns the indexes in s.clients of the successful reads, in the order of their
+// results.
+func (s *Stage) finishedReads() []int {
 	var reads []int
 	for k, c := range s.clients {
 		if c.op.kind == opGet && c.op.outcome == outcomeDone {
 			reads = append(reads, k)
 		}
 	}
-	// Of two reads that contradict each other, the later one is blamed.
-	slices.SortFunc(reads, func(a, b int) int { return cmp.Compare(s.clients[a].op.returnedAt, s.clients[b].op.returnedAt) })
-
-	rightReads := map[string][]porcupine.Operation{}
-	for _, k := range reads {
-		read := s.clients[k].op
-		withRead := append(rightReads[read.key], porcupine.Operation{Input: read, Call: read.calledAt, Return: read.returnedAt})
-		if porcupine.CheckOperations(registerModel, append(s.writesTo(read.key), withRead...)) {
-			rightReads[read.key] = withRead
-			continue
-		}
-		states[k].Harm = WrongRead
-		write := s.lastAcknowledgedBefore(read)
-		if write >= 0 && s.clients[write].op.value != read.value {
-			states[write].Harm = MissedWrite
-		}
-	}
-	return states
+	slices.SortFunc(reads, func(a, b int) int {
+		return cmp.Compare(s.clients[a].op.returnedAt, s.clients[b].op.returnedAt)
+	})
+	return reads
 }
 
-// writesTo returns the writes to a key that may have taken effect. A write without an acknowledgement may take effect
-// at any later time. All attempts at one request of a session are a single write.
+// writesTo returns the writes to a key that may have taken effect. A write without an
+// acknowledgement may take effect at any later time. All attempts at one request of a session are a
+// single write.
 func (s *Stage) writesTo(key string) []porcupine.Operation {
+	const never = math.MaxInt64
 	var writes []porcupine.Operation
 	for _, c := range s.clients {
 		if !c.op.isWriteTo(key) || c.wasDown || c.op.outcome == outcomeRejected {
@@ -67,7 +83,7 @@ func (s *Stage) writesTo(key string) []porcupine.Operation {
 		})
 		if k < 0 {
 			k = len(writes)
-			writes = append(writes, porcupine.Operation{Input: c.op, Call: c.op.calledAt, Return: math.MaxInt64})
+			writes = append(writes, porcupine.Operation{Input: c.op, Call: c.op.calledAt, Return: never})
 		}
 		if c.op.outcome == outcomeDone {
 			writes[k].Return = min(writes[k].Return, c.op.returnedAt)
@@ -76,15 +92,15 @@ func (s *Stage) writesTo(key string) []porcupine.Operation {
 	return writes
 }
 
-// lastAcknowledgedBefore returns the last client whose write to the read's key was acknowledged before the read
-// began, or -1.
-func (s *Stage) lastAcknowledgedBefore(read *operation) int {
+// lastAcknowledgedBefore returns the index in s.clients of the last write to the read's key that was
+// acknowledged before the read began.
+func (s *Stage) lastAcknowledgedBefore(read *operation) (client int, found bool) {
 	for k, c := range slices.Backward(s.clients) {
 		if c.op.isWriteTo(read.key) && c.op.outcome == outcomeDone && c.op.returnedAt < read.calledAt {
-			return k
+			return k, true
 		}
 	}
-	return -1
+	return 0, false
 }
 
 func (op *operation) isWriteTo(key string) bool {

@@ -11,17 +11,21 @@ import (
 	"dbdb/raft"
 )
 
-// This file hashes the events of a run and prints them.
+// This file hashes the events of a run and prints them. Equal hashes prove that two runs were
+// identical, which is how the tests check that a seed reproduces its run.
+//
+// hashEvent and hashMessage only hash an event, and printf only prints it. traceEvent, traceDetail and
+// traceLoss do both.
 
 // traceRecord is one event as it is hashed. It has a fixed size, because allocating for every event
 // would cost more than the rest of the run.
 type traceRecord struct {
 	at         int64
-	what       string
-	kind       messageKind
-	node, peer *node
-	values     [3]uint64
-	event      raft.Event // set if the event is a transition of the core
+	what       string      // the event's name, such as "applies"
+	kind       messageKind // set if the event is about a message
+	node, peer *node       // the servers that the event concerns, or nil
+	values     [3]uint64   // the event's details, such as an index
+	event      raft.Event  // set if the event is a transition of the core
 }
 
 // hashEvent adds an event to the hash. The server n may be nil. At most three values are kept.
@@ -46,7 +50,8 @@ func (w *world) printf(format string, args ...any) {
 	}
 }
 
-// traceEvent hashes and prints an event whose values make sense at the end of its text.
+// traceEvent hashes an event, and prints it as the server, the text and the values. Two values are
+// printed as a range, such as 3..7.
 func (w *world) traceEvent(what string, n *node, values ...uint64) {
 	w.hashEvent(what, n, values...)
 	if w.options.Trace == nil {
@@ -61,7 +66,8 @@ func (w *world) traceEvent(what string, n *node, values ...uint64) {
 	w.printf("%s", what)
 }
 
-// traceDetail is like traceEvent for a frequent event, which is printed only with Options.All.
+// traceDetail is like traceEvent, but prints the event only with Options.All. It is for frequent
+// events.
 func (w *world) traceDetail(what string, n *node, values ...uint64) {
 	if w.options.All {
 		w.traceEvent(what, n, values...)
@@ -80,22 +86,28 @@ func (w *world) traceLoss(m messageKind, from, to *node) {
 	}
 }
 
-// trace hashes all events of a run, so that equal hashes prove that two runs were identical.
+// trace is the running hash of a run's events.
 type trace struct {
 	sum hash.Hash
 	buf []byte // encoded events that are not hashed yet
 }
 
+// traceBufferBytes is how many bytes a trace collects before it hashes them, which is faster than
+// hashing each event.
+const traceBufferBytes = 4096
+
 func newTrace() *trace { return &trace{sum: sha256.New()} }
 
+// add encodes an event for the hash. A change of the encoding changes the hash of every seed.
 func (t *trace) add(r traceRecord) {
 	b := binary.LittleEndian.AppendUint64(t.buf, uint64(r.at))
 	b = append(b, r.what...)
-	b = append(b, byte(r.kind), placeOf(r.node), placeOf(r.peer))
+	b = append(b, byte(r.kind), traceNumberOf(r.node), traceNumberOf(r.peer))
 	for _, v := range r.values {
 		b = binary.LittleEndian.AppendUint64(b, v)
 	}
-	if e := r.event; e.Rule != "" {
+	if r.event.Rule != "" {
+		e := &r.event
 		b = append(b, e.Rule...)
 		b = append(b, e.Node...)
 		b = append(b, e.Peer...)
@@ -105,12 +117,13 @@ func (t *trace) add(r traceRecord) {
 		}
 	}
 	t.buf = b
-	if len(b) > 4096 {
+	if len(b) > traceBufferBytes {
 		t.flush()
 	}
 }
 
-func placeOf(n *node) byte {
+// traceNumberOf returns a server's number, which starts at 1, or 0 if n is nil.
+func traceNumberOf(n *node) byte {
 	if n == nil {
 		return 0
 	}

@@ -1,0 +1,90 @@
+package sim
+
+import (
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// This file selects the events that most likely explain a failure. A run has far too many events to
+// print them all.
+
+// Timeline repeats a failed run with all events printed, and returns an excerpt of them.
+func (r Result) Timeline() string {
+	var events strings.Builder
+	failedAt := r.Failure.Virtual
+	w := drawWorld(Options{Seed: r.Seed, Trace: &events, All: true})
+	// A run that is merely too slow continues after its failure, but the later events explain nothing.
+	w.schedule(failedAt+1, func() { w.options.Trace = io.Discard })
+	w.run()
+
+	const heading = "Seed %d fails at %d.%06d s. " +
+		"An excerpt of its last faults, elections and steps (→ sends, ⇐ receives, ⇥ is lost):\n\n"
+	return fmt.Sprintf(heading, r.Seed, failedAt/second, failedAt%second) + excerpt(events.String(), r.Failure)
+}
+
+// These constants say how many of the last events of each kind an excerpt shows.
+const (
+	excerptAnyEvents       = 20
+	excerptSuspectEvents   = 20 // events at the first server that the failure names
+	excerptFaults          = 6
+	excerptRaftEvents      = 4
+	excerptOperationEvents = 2 // events of each operation that the failure quotes
+)
+
+// These patterns match the text of events and of failures.
+var (
+	faultEvent      = regexp.MustCompile(`FAULT|BAD DISK|CRASHES|STOPS|START|IS WIPED|IS DESTROYED|partition ends`)
+	raftEvent       = regexp.MustCompile(`WINS|steps down|TRUNCATES|INSTALLS|a voter|removes`)
+	quotedOperation = regexp.MustCompile(`"([^"]+)"`)
+	serverName      = regexp.MustCompile(`\b(n\d+)[@ ,:'\n]`)
+)
+
+// excerpt selects the last few events of several kinds, and returns them in their original order. The
+// very last events alone would not do: they often cover only a millisecond, and concern other servers
+// than the server that the failure names.
+func excerpt(events string, f *Failure) string {
+	lines := slices.Collect(strings.Lines(events))
+	selected := make([]bool, len(lines))
+	selectLast := func(count int, matches func(line string) bool) {
+		for k := len(lines) - 1; k >= 0 && count > 0; k-- {
+			if matches(lines[k]) {
+				selected[k] = true
+				count--
+			}
+		}
+	}
+
+	selectLast(excerptAnyEvents, func(string) bool { return true })
+	selectLast(excerptFaults, faultEvent.MatchString)
+	selectLast(excerptRaftEvents, raftEvent.MatchString)
+	suspect := firstServer(f.Detail)
+	if suspect != "" {
+		selectLast(excerptSuspectEvents, func(line string) bool { return firstServer(line) == suspect })
+	}
+	quotes := quotedOperation.FindAllStringSubmatch(f.Detail, -1)
+	for _, quote := range quotes {
+		operation := quote[1]
+		selectLast(excerptOperationEvents, func(line string) bool { return strings.Contains(line, operation) })
+	}
+
+	var b strings.Builder
+	for k, line := range lines {
+		if selected[k] {
+			b.WriteString(line)
+		}
+	}
+	return b.String()
+}
+
+// firstServer returns the first server that a text names, or "". The ID n2.n5 names server n5, which
+// has replaced n2 on a wiped machine.
+func firstServer(text string) string {
+	match := serverName.FindStringSubmatch(text)
+	if match == nil {
+		return ""
+	}
+	return match[1]
+}
