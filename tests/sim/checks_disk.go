@@ -8,9 +8,9 @@ import (
 	"dbdb/tests/simdisk"
 )
 
-// This file checks that a disk keeps what a server saves. The checker follows each raft.Save, a batch
-// of changes to the persistent state, from its submission until it is durable. It thus has a model of
-// each disk, which it compares with what the WAL restores after a crash.
+// This file checks what a server saves to its disk. The checker follows each raft.Save, a batch of
+// changes to the persistent state, from its submission until it is durable. It thus has a model of each
+// disk, which other checks compare with the server's messages and with its state after a restart.
 
 // diskModel is what the checker knows about a server's disk.
 type diskModel struct {
@@ -91,15 +91,7 @@ func (c *checker) trackDurableSave(n *node, s raft.Save) {
 		fail(durableTermRises, "%v: %d after %d", n, s.Term, disk.term)
 	}
 	if s.VotedFor != "" {
-		if n.model.votes == nil {
-			n.model.votes = map[raft.Term]raft.NodeID{}
-		}
-		before, voted := n.model.votes[s.Term]
-		if voted && before != s.VotedFor {
-			c.failInternal(oneVote, "%v's disk holds a vote for %s in term %d; it held one for %s",
-				n, s.VotedFor, s.Term, before)
-		}
-		n.model.votes[s.Term] = s.VotedFor
+		c.trackDurableVote(n, s.Term, s.VotedFor)
 	}
 	if !c.isStopped {
 		c.checkDiskKeepsCommitted(n, s)
@@ -108,6 +100,20 @@ func (c *checker) trackDurableSave(n *node, s raft.Save) {
 	if err != nil {
 		fail(savesFitLog, "%v's disk: %v", n, err)
 	}
+}
+
+// trackDurableVote records a vote that has reached a server's disk. The disk must never have held
+// another vote in that term, even before a crash.
+func (c *checker) trackDurableVote(n *node, term raft.Term, candidate raft.NodeID) {
+	if n.model.votes == nil {
+		n.model.votes = map[raft.Term]raft.NodeID{}
+	}
+	before, voted := n.model.votes[term]
+	if voted && before != candidate {
+		c.failInternal(oneVote, "%v's disk holds a vote for %s in term %d; it held one for %s",
+			n, candidate, term, before)
+	}
+	n.model.votes[term] = candidate
 }
 
 // checkDiskKeepsCommitted checks that a Save removes no committed entry from a server's disk.
@@ -130,89 +136,4 @@ func (c *checker) checkDiskKeepsCommitted(n *node, s raft.Save) {
 			}
 		}
 	}
-}
-
-// trackProcessEnd records the Saves that are written but not synced when a server's process ends.
-func (c *checker) trackProcessEnd(n *node) {
-	n.model.unsynced = nil
-	for _, p := range n.logWriter.batch {
-		n.model.unsynced = append(n.model.unsynced, partialSaves(p.save)...)
-	}
-}
-
-// partialSaves splits a Save into the steps between which a crash can interrupt it. A Save without
-// a snapshot is atomic. A Save with a snapshot stores the term and vote first, then the snapshot,
-// and then the entries.
-func partialSaves(s raft.Save) []raft.Save {
-	if s.Snapshot.Index == 0 {
-		return []raft.Save{s}
-	}
-	termOnly := raft.Save{Seq: s.Seq, Term: s.Term, VotedFor: s.VotedFor}
-	withSnapshot := termOnly
-	withSnapshot.Snapshot, withSnapshot.KeepFrom = s.Snapshot, s.KeepFrom
-	return []raft.Save{termOnly, withSnapshot, s}
-}
-
-// checkRestored checks the state that the WAL restores at a start. That state must consist of all
-// synced Saves and a prefix, possibly empty, of the unsynced Saves. The server will act on the
-// restored state, so the model treats all of it as durable from now on.
-func (c *checker) checkRestored(n *node, restored raft.Restored) {
-	model := &n.model
-	got, err := diskStateOf(restored, c.committed)
-	if err != nil {
-		fail(restoresDurableState, "%v's disk gives back what cannot be: %v", n, err)
-	}
-	if restored.Snapshot.Index > 0 {
-		c.checkSnapshot(n, restored.Snapshot)
-	}
-	survived := c.survivingSaves(n, &got)
-
-	if restored.Snapshot.Index > model.durable.snapshot {
-		c.w.marks.hit(markSwitchSurvived)
-	}
-	for _, s := range survived {
-		c.trackDurableSave(n, s)
-	}
-	switch {
-	case len(survived) > 0:
-		c.w.marks.hit(markUnsyncedSurvived)
-	case len(model.unsynced) > 0:
-		c.w.marks.hit(markTornBatch)
-	}
-	model.unsynced = nil
-	model.seq = 0
-	model.submitted = model.durable.clone()
-}
-
-// survivingSaves returns the shortest prefix of the unsynced Saves that turns a server's durable
-// state into got, the state that its WAL has restored. It fails the run if no prefix does so.
-func (c *checker) survivingSaves(n *node, got *diskState) []raft.Save {
-	model := &n.model
-	want := model.durable.clone()
-	for k, s := range model.unsynced {
-		if want.equal(got) {
-			return model.unsynced[:k]
-		}
-		err := want.apply(s, c.committed)
-		if err != nil {
-			fail(savesFitLog, "%v: %v", n, err)
-		}
-	}
-	if !want.equal(got) {
-		failRestored(n, got, &want)
-	}
-	return model.unsynced
-}
-
-// failRestored fails the run because a WAL has restored a wrong state. It looks for a changed entry
-// first, because the summary of a diskState shows only where the log ends.
-func failRestored(n *node, got, want *diskState) {
-	for i := raft.Index(1); i <= min(got.last(), want.last()); i++ {
-		if got.at(i).term == want.at(i).term && got.at(i) != want.at(i) {
-			fail(restoresDurableState, "%v's disk gives back entry %d@%d with other contents than were saved",
-				n, i, got.at(i).term)
-		}
-	}
-	fail(restoresDurableState, "%v's disk gives back %v; synced was %v, and %d Saves were not synced",
-		n, got, &n.model.durable, len(n.model.unsynced))
 }

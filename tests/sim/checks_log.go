@@ -12,23 +12,6 @@ import (
 // The argument st is a server's status after its latest step. The server's view, which holds the
 // copy of the log, still has the status from before the step.
 
-// entryVariant is an entry that some log has held, together with the term of the preceding entry.
-type entryVariant struct {
-	entryID
-	prevTerm raft.Term
-}
-
-// trackReceivedEntries records that a server has received the entries in the range [from, to]. They
-// may overwrite its log, so the next call of trackLog compares that range.
-func (c *checker) trackReceivedEntries(n *node, from, to raft.Index) {
-	v := &n.view
-	if v.touched == (indexRange{}) {
-		v.touched = indexRange{from, to}
-		return
-	}
-	v.touched = indexRange{min(v.touched.from, from), max(v.touched.to, to)}
-}
-
 // trackLog updates the checker's copy of a server's log. To save time, it reads only the new entries
 // and the entries that a message may have overwritten. checkEndOfRun compares the whole log.
 func (c *checker) trackLog(n *node, st *raft.Status) {
@@ -54,8 +37,8 @@ func (c *checker) trackLog(n *node, st *raft.Status) {
 }
 
 // firstDifference returns the first index at which a server's log differs from the checker's copy.
-// If one is a prefix of the other, it returns the index after the prefix. It searches only the touched
-// range, unless the log has become shorter.
+// If either log is a prefix of the other, it returns the index after the prefix. It searches only the
+// touched range, or from that range to the end if the log has become shorter.
 func (c *checker) firstDifference(n *node, st *raft.Status) raft.Index {
 	v := &n.view
 	to := min(v.touched.to, v.log.last(), st.LastIndex)
@@ -139,4 +122,21 @@ func (c *checker) checkLogMatching(n *node, e raft.Entry, variant entryVariant) 
 			"%v's entry %v follows an entry of term %d; another log had a different %v, or had it after term %d",
 			n, e, variant.prevTerm, e, seen[k].prevTerm)
 	}
+}
+
+// entryVariant is an entry that some log has held, together with the term of the preceding entry.
+type entryVariant struct {
+	entryID
+	prevTerm raft.Term
+}
+
+// trackReceivedEntries records that a server has received the entries in the range [from, to]. They
+// may overwrite its log, so the next call of trackLog compares that range.
+func (c *checker) trackReceivedEntries(n *node, from, to raft.Index) {
+	v := &n.view
+	if v.touched == (indexRange{}) {
+		v.touched = indexRange{from: from, to: to}
+		return
+	}
+	v.touched = indexRange{from: min(v.touched.from, from), to: max(v.touched.to, to)}
 }

@@ -19,7 +19,8 @@ func (c *checker) checkSnapshot(n *node, snap raft.Snapshot) {
 		fail(snapshotCommitted, "%v has a snapshot through %d; %d entries are committed",
 			n, snap.Index, len(c.committed))
 	}
-	if committed := c.committed[snap.Index-1]; committed.term != snap.Term {
+	committed := c.committed[snap.Index-1]
+	if committed.term != snap.Term {
 		fail(snapshotCommitted, "%v has a snapshot through %d@%d; %d@%d was committed",
 			n, snap.Index, snap.Term, snap.Index, committed.term)
 	}
@@ -49,6 +50,8 @@ func (c *checker) checkInstalledSnapshot(n *node) {
 		fail(snapshotNewer, "%v, which has committed %d, installs a snapshot through %d",
 			n, v.CommitIndex, snap.Index)
 	}
+
+	// The view keeps the snapshot's configurations, and any later configurations that stay in the log.
 	confs := c.configurationsUpTo(snap.Index)
 	hadLastEntry := v.log.at(snap.Index).term == snap.Term
 	if hadLastEntry {

@@ -35,7 +35,8 @@ func (c *clients) drawTTL(op *operation) {
 	if !r.perMille(p.expiring) {
 		return
 	}
-	// Each client sends an operation about every p.think, and p.expiring of 1000 use these keys.
+	// Each client sends an operation about every p.think, and p.expiring in 1000 operations use these
+	// keys. Multiplying by a millisecond, and not by a second, divides by that 1000.
 	usesPerSecond := int64(p.clients*p.expiring) * millisecond / p.think
 	op.key = fmt.Sprintf("t%d", r.Int64N(1+usesPerSecond))
 	if op.kind != opSet {
@@ -81,7 +82,7 @@ func (c *clients) proposeExpiry(n *node, data []byte, propose func([]byte) error
 	if err != nil {
 		fail(codecRoundTrip, "the deletion of an expired key does not decode: %v", err)
 	}
-	del := cmd.Operations[0]
+	del := cmd.Operations[0] // The command has only this operation.
 	op := &operation{
 		kind: opDel, key: string(del.Key), node: n,
 		conditional: del.Conditional, ifIndex: del.If, expiry: true,

@@ -8,13 +8,12 @@ import (
 	"dbdb/raft"
 )
 
-// This file simulates and checks keyed writes, which are writes with an idempotency key.
+// This file simulates keyed writes, which are writes with an idempotency key. A client retries such a
+// write without a session, and checks_keyed.go checks the results.
 //
-// The store remembers the results of the most recent keyed writes, and replays a result when it
-// sees a retry. Older results are evicted, and the floor is the index of the newest evicted result.
-// A write may also carry a position, which is an index that was committed before the first attempt.
-// The store rejects a write that it does not remember if the position is below the floor, because
-// that write may already have been executed.
+// The store remembers the results of the most recent keyed writes, and replays a result when it sees a
+// retry. A write may also carry a position, which is an index that was committed before the first
+// attempt. The position lets the store reject a retry that comes after it has forgotten the result.
 
 // keyedWrite is a write with an idempotency key. Each attempt is a separate operation.
 type keyedWrite struct {
@@ -126,89 +125,5 @@ func (write *keyedWrite) recordResult(op *operation) {
 		write.returnedAt = op.returnedAt
 		write.final = op.result
 		write.final.Replayed = false // A replay must equal the original result in all else.
-	}
-}
-
-// checkKeyed checks the result of the keyed write at index i. It runs once per entry, in log order,
-// except for entries that a session has already rejected or deduplicated. It derives the expected
-// result from its own list of executions, and shares no code with the store.
-func (c *clients) checkKeyed(op *operation, i raft.Index, before keyState, result kvstore.Result) {
-	write := op.keyed
-	marks := c.w.marks
-	// The store remembers only the latest executions, as many as fit in its window.
-	evicted := max(0, len(c.executions)-c.w.profile.window)
-	var floor raft.Index
-	if evicted > 0 {
-		floor = c.executions[evicted-1]
-	}
-	executed := !result.Replayed && result.Outcome != kvstore.StalePosition
-	executedBefore := write.ordinal > 0
-	if executed && executedBefore && write.request.HasPosition {
-		fail(oncePerKey, "%s is executed at %d with %v, and again at %d with %v",
-			write.name, write.index, write.result, i, result)
-	}
-
-	want := kvstore.Result{Outcome: kvstore.Done, Index: i}
-	remembered := write.ordinal > evicted
-	switch {
-	case remembered:
-		want = write.result
-		want.Replayed = true
-		marks.hit(markReplayed)
-		if want.Outcome == kvstore.ConditionFailed {
-			marks.hit(markReplayedFailure)
-		}
-	case write.request.HasPosition && write.request.Position < floor:
-		want = kvstore.Result{Outcome: kvstore.StalePosition}
-		if executedBefore {
-			marks.hit(markStaleAfterEviction)
-		}
-	case !op.conditionHolds(before):
-		want = kvstore.Result{Outcome: kvstore.ConditionFailed, Index: before.index}
-	}
-	if result != want {
-		fail(keyedResult, "%s has the result %v at %d instead of %v; the floor is %d",
-			write.name, result, i, want, floor)
-	}
-
-	if executed {
-		c.executions = append(c.executions, i)
-		write.index = i
-		write.ordinal = len(c.executions)
-		write.result = result
-	}
-}
-
-// markKeyed records the coverage marks that depend on which server applies a keyed write.
-func (n *node) markKeyed(write *keyedWrite, result kvstore.Result) {
-	if result.Replayed {
-		switch {
-		case write.index <= n.loadedIndex:
-			n.w.marks.hit(markReplayedAfterRestart)
-		case write.index <= n.installedIndex:
-			n.w.marks.hit(markReplayedAfterInstall)
-		}
-	}
-	if n.w.profile.raiseEvery > 0 {
-		n.w.marks.hit(markKeyedAfterUpgrade)
-	}
-}
-
-// checkKeyedLinearizable checks that all attempts of a write with a position act as one linearizable
-// operation. The write's only execution must lie between the first attempt and the final result,
-// and must have produced that result. A write with an unknown outcome is not checked, because it
-// may be executed at any later time, or never.
-func (c *clients) checkKeyedLinearizable() {
-	for _, write := range c.keyed {
-		outcomeUnknown := write.returnedAt == 0 || write.final.Outcome == kvstore.StalePosition
-		if !write.request.HasPosition || outcomeUnknown {
-			continue
-		}
-		e := c.effectAt(write.index)
-		executedInTime := e != nil && write.calledAt <= e.at && e.at <= write.returnedAt
-		if !executedInTime || write.final != write.result {
-			fail(linearizability, "%s ends in %v, which its execution at %d with %v does not explain",
-				write.name, write.final, write.index, write.result)
-		}
 	}
 }

@@ -138,17 +138,12 @@ func (c *clients) sendAccepted(t *task, op *operation, cmd []byte) (replica.Resu
 }
 
 // attemptAccepted sends a command once, usually to the presumed leader, and waits for the result.
-// The command either opens the node's session or is the write with its sequence number.
 func (c *clients) attemptAccepted(t *task, op *operation, cmd []byte) (replica.Result, error) {
 	if t.Err() != nil {
 		return replica.Result{}, t.Err()
 	}
-	attempt := *op
-	if slices.Equal(cmd, kvstore.OpenSession()) {
-		attempt = operation{client: op.client, kind: opOpen, accepted: op.accepted}
-	} else {
-		decoded, _ := kvstore.Decode(cmd) // The retry loop has just encoded cmd, so it decodes.
-		attempt.session, attempt.slot, attempt.seq = decoded.Session, decoded.Slot, decoded.Seq
+	attempt := newAcceptedAttempt(op, cmd)
+	if attempt.kind != opOpen {
 		op.accepted.attempts++
 	}
 
@@ -167,7 +162,7 @@ func (c *clients) attemptAccepted(t *task, op *operation, cmd []byte) (replica.R
 		c.submit(&attempt, func(*operation) { resume() })
 	})
 
-	neverSent := attempt.calledAt == 0
+	neverSent := attempt.calledAt == 0 // The server was down.
 	switch {
 	case attempt.rawResult != nil:
 		op.accepted.evicted = attempt.result.Outcome == kvstore.UnknownSession
@@ -176,6 +171,18 @@ func (c *clients) attemptAccepted(t *task, op *operation, cmd []byte) (replica.R
 		return replica.Result{}, raft.ErrNotLeader
 	}
 	return replica.Result{}, raft.ErrOutcomeUnknown
+}
+
+// newAcceptedAttempt returns the operation for a command that the retry loop sends on behalf of op. The
+// command either opens the node's session, or is the write with its place in that session.
+func newAcceptedAttempt(op *operation, cmd []byte) operation {
+	if slices.Equal(cmd, kvstore.OpenSession()) {
+		return operation{client: op.client, kind: opOpen, accepted: op.accepted}
+	}
+	decoded, _ := kvstore.Decode(cmd) // The retry loop has just encoded cmd, so it decodes.
+	attempt := *op
+	attempt.session, attempt.slot, attempt.seq = decoded.Session, decoded.Slot, decoded.Seq
+	return attempt
 }
 
 // allAcceptedFinished reports whether every accepted write has returned to its client.
@@ -187,7 +194,8 @@ func (c *clients) allAcceptedFinished() bool {
 // agrees with what happened.
 func (c *clients) checkAccepted() {
 	for _, e := range c.effects {
-		if write := e.op.accepted; e.changed && write != nil {
+		write := e.op.accepted
+		if write != nil && e.changed {
 			write.effects = append(write.effects, e.index)
 		}
 	}
