@@ -9,7 +9,7 @@ import (
 )
 
 // This file simulates keyed writes, which are writes with an idempotency key. A client retries such a
-// write without a session, and checks_keyed.go checks the results.
+// write under the same key, and checks_keyed.go checks the results.
 //
 // The store remembers the results of the most recent keyed writes, and replays a result when it sees a
 // retry. A write may also carry a position, which is an index that was committed before the first
