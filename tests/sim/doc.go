@@ -24,6 +24,32 @@
 //
 // A Stage is the same simulated cluster, but a script drives it step by step. See package play.
 //
+// # Terms
+//
+//   - A run is the simulation of one seed, or of one script.
+//   - The world is the whole state of a run: its servers, network, clients, clock and checker.
+//   - The profile holds the parameters that a seed draws for its run, such as the enabled faults.
+//   - A share is a probability in thousandths (per mille).
+//   - A node is a simulated server. Its place is its index in world.nodes, so n1 has place 0.
+//   - A founder is a server in the cluster's first configuration.
+//   - A server's generation changes whenever its process starts or ends. That cancels the events of
+//     the previous process.
+//   - A step of a server is the handling of one input: a message, a tick, a request or a disk result.
+//   - A Save is a request of the core to make state durable (raft.Save).
+//   - A hint tells a server that a peer's process has ended. A hint may be false.
+//   - A link carries packets from one server to another. A link that is cut loses its packets, and a
+//     link that is clogged delays them.
+//   - The operator is the simulated person who changes the membership. A server is wanted if the
+//     operator wants it as a member.
+//   - The survivors are the servers that recover, in a run in which the other servers stay faulty.
+//   - The checker keeps a view of each server, which is the server's state in memory when it was last
+//     checked, and a model of each server's disk.
+//   - A mark counts how often a rare situation occurred, to show that the seeds reach the situation.
+//     It is unrelated to the WAL's idle mark, which proves that the frame before it was synced.
+//   - An accepted write is a write that a server retries for its client.
+//   - A keyed write is a write with an idempotency key. Its position is an index that was committed
+//     before the write's first attempt.
+//
 // # Files
 //
 // The files are listed in reading order. The first group is enough for an overview.
@@ -31,36 +57,51 @@
 // The outline of a run:
 //
 //	run.go               the state of a run, and the event loop
-//	node.go              a server that starts, handles inputs and crashes
+//	node.go              a server that ticks and handles inputs
 //	network.go           packets between servers
 //	clients.go           clients that read and write
 //	checks.go            the list of all checks, and the checks after each step
-//	liveness.go          the recovery phase
+//	liveness.go          the time limit for recovery, and what must happen by then
 //
 // The simulation's machinery:
 //
 //	queue.go             the queue of scheduled events
 //	random.go            random numbers
+//	startup.go           starting a server from its disk
+//	crashes.go           crashing and stopping a server
+//	statemachine.go      a server's key-value store
+//	transport.go         the five RPCs that a server sends
 //	rpc.go               one RPC, from request to reply
 //	logwriter.go         writing and syncing the WAL
 //	snapshotworker.go    writing, reading and receiving snapshot files
+//	jobqueue.go          interleaving that file work with other events
 //
 // Faults:
 //
 //	profile.go           which faults a seed enables
+//	slowhardware.go      links and disks that are slow throughout a run
 //	faults.go            crashes, pauses, and failing or slow disks
 //	partitions.go        cut and clogged links
 //	corruption.go        corrupted files
+//	walframes.go         the layout of the WAL, for corrupting it
 //	rare.go              legal but rare events, such as early timers
 //	scenarios.go         deliberate combinations of faults
+//	neededlearner.go     an election that only a learner can win
 //	strandedreaders.go   reads on the followers of a deposed leader
 //	operator.go          membership changes and leadership transfers
+//	operatorrequests.go  the operator's requests, and their results
 //	foreignnodes.go      requests that reach the wrong server or cluster
 //	versions.go          clusters with two versions of the program
+//
+// The recovery phase:
+//
+//	endfaults.go         ending the faults
 //	survivors.go         runs in which only a quorum recovers
+//	steadystate.go       what a recovered cluster must do
 //
 // What the clients do:
 //
+//	clientresults.go     the results of reads and writes
 //	commands.go          encoding writes, and counting their commits
 //	sessions.go          client sessions
 //	noderetries.go       writes that a node retries for its client

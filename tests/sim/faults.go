@@ -13,14 +13,14 @@ import (
 // beginFaults schedules every fault that the profile enables.
 func (w *world) beginFaults() {
 	p := &w.profile
-	begin := int64(0)
 	if p.growth != allFounders || p.changeEvery > 0 {
 		w.beginReconciling()
 	}
+	delay := int64(0)
 	if p.growth == growsBeforeFaults {
-		begin = 2 * second
+		delay = 2 * second
 	}
-	w.schedule(begin, func() {
+	w.schedule(delay, func() {
 		w.repeat(p.partitionEvery, w.partition)
 		w.repeat(p.parkEvery, w.park)
 		w.repeat(p.swizzleEvery, w.swizzle)
@@ -54,35 +54,13 @@ func (w *world) repeat(mean int64, happen func()) {
 }
 
 // scheduleFaultEnd schedules the end of a fault. If the fault phase is over by then, end is not
-// called, because checkRecovery has decided which faults remain.
+// called, because endFaults has decided which faults remain.
 func (w *world) scheduleFaultEnd(delay int64, end func()) {
 	w.schedule(delay, func() {
 		if !w.faultFree {
 			end()
 		}
 	})
-}
-
-func (w *world) anyNode() *node { return w.nodes[w.rand.IntN(len(w.nodes))] }
-
-// anyNodeOrLeader returns a random server, with a bias toward the leader.
-func (w *world) anyNodeOrLeader() *node {
-	if leader := w.leader(); leader != nil && w.rand.oneIn(3) {
-		return leader
-	}
-	return w.anyNode()
-}
-
-// leader returns the running leader with the highest term, or nil if there is no leader.
-func (w *world) leader() *node {
-	var leader *node
-	for _, n := range w.nodes {
-		leads := n.up && n.view.State == raft.Leader
-		if leads && (leader == nil || n.view.Term > leader.view.Term) {
-			leader = n
-		}
-	}
-	return leader
 }
 
 // crashOne crashes a random server, or stops it in an orderly way.
@@ -107,27 +85,34 @@ func (w *world) crashAll() {
 	}
 }
 
-// sendHints tells a share of the other servers that a server's process has ended. The server may
-// be running again by the time that a hint arrives.
+// sendHints tells a share (per mille) of the other servers that a server's process has ended. The
+// server may be running again by the time that a hint arrives.
 func (w *world) sendHints(about *node, share int) {
 	for _, n := range w.nodes {
-		if n != about && n.up && w.rand.perMille(share) {
-			w.scheduleInGeneration(w.network.delay(requestVote), n, func() {
-				if !w.faultFree || !about.up { // A false hint is a fault.
-					n.suspect(about)
-				}
-			})
+		getsHint := n != about && n.up && w.rand.perMille(share)
+		if !getsHint {
+			continue
 		}
+		delay := w.network.delay(requestVote) // A hint travels as long as any request.
+		w.scheduleInGeneration(delay, n, func() {
+			// A false hint is a fault, so no false hint may arrive in the recovery phase.
+			if !w.faultFree || !about.up {
+				n.suspect(about)
+			}
+		})
 	}
 }
 
 // sendFalseHints reports a running server as down, because safety must not depend on the hint.
 func (w *world) sendFalseHints() {
-	if n := w.anyNodeOrLeader(); n.up {
-		w.marks.hit(markFalseHint)
-		w.traceEvent("FAULT: it is reported as down", n)
-		w.sendHints(n, drawFrom(w.rand, 500, 1000))
+	n := w.anyNodeOrLeader()
+	if !n.up {
+		return
 	}
+	w.marks.hit(markFalseHint)
+	w.traceEvent("FAULT: it is reported as down", n)
+	const half, all = 500, 1000
+	w.sendHints(n, drawFrom(w.rand, half, all))
 }
 
 // pause freezes a server for a while, as a hypervisor or a garbage collector can.
@@ -138,6 +123,7 @@ func (w *world) pause() {
 	w.traceEvent("FAULT: paused for µs", n, uint64(n.pausedUntil-w.now))
 }
 
+// errDisk is the error of every disk operation that the simulator makes fail.
 var errDisk = errors.New("input/output error")
 
 // failDisk picks a server and a kind of disk operation, and makes the next such operation fail.
@@ -147,18 +133,19 @@ func (w *world) failDisk() {
 		return
 	}
 	n.diskBroken = true
-	switch w.rand.IntN(6) {
-	case 0, 1:
-		n.disk.FailNext(simdisk.OpSync, errDisk)
-	case 2:
-		n.disk.ShortWrite(w.rand.IntN(600), errDisk)
-	case 3:
-		n.disk.FailNext(simdisk.OpAllocate, errDisk) // fails the creation of the next WAL segment
-	case 4:
-		n.disk.FailNext(simdisk.OpRename, errDisk) // fails the rename of a snapshot or a segment
-	case 5:
-		n.disk.FailNext(simdisk.OpRemove, errDisk) // fails the removal of an obsolete file
+	op := drawFrom(w.rand,
+		simdisk.OpSync, simdisk.OpSync,
+		simdisk.OpWrite,
+		simdisk.OpAllocate, // the creation of the next WAL segment
+		simdisk.OpRename,   // the rename of a snapshot or a segment
+		simdisk.OpRemove,   // the removal of an obsolete file
+	)
+	if op == simdisk.OpWrite {
+		writtenBytes := w.rand.IntN(600) // A write may store some bytes before it fails.
+		n.disk.ShortWrite(writtenBytes, errDisk)
+		return
 	}
+	n.disk.FailNext(op, errDisk)
 }
 
 // fillDisk makes a random server's disk full for a while.
@@ -168,7 +155,7 @@ func (w *world) fillDisk() {
 		return
 	}
 	w.marks.hit(markDiskFull)
-	n.disk.Full = simdisk.NoGrowth + simdisk.Fullness(w.rand.IntN(2))
+	n.disk.Full = drawFrom(w.rand, simdisk.NoGrowth, simdisk.NoWrites)
 	w.traceEvent("FAULT: its disk is full", n)
 	w.schedule(w.rand.exponential(w.profile.fullMean), func() { n.disk.Full = simdisk.HasRoom })
 }
@@ -188,14 +175,14 @@ func (w *world) slowDisk() {
 	w.traceEvent("FAULT: its disk is slow", n)
 }
 
-// delayFlush sometimes postpones the next Flush of a candidate that has requested votes. The inputs
-// that arrive until that Flush form a large batch.
+// maybeBeginLargeBatch sometimes postpones the next Flush of a candidate that has requested votes. The
+// inputs that arrive until that Flush form a large batch.
 //
 // A server that is held up, by a slow call or by the garbage collector, handles everything that
 // arrived meanwhile in one batch. A candidate's batch is the most eventful: the candidate may win
 // the election, receive commands and see a newer term, all before its next Flush. To provide the
 // commands, clients send a few writes to the candidate during the batch.
-func (n *node) delayFlush() {
+func (n *node) maybeBeginLargeBatch() {
 	w := n.w
 	if n.inLargeBatch() || w.now >= w.profile.faultTime {
 		return
@@ -207,10 +194,20 @@ func (n *node) delayFlush() {
 	}
 	w.marks.hit(markLargeBatch)
 	n.batchUntil = min(w.profile.faultTime, w.now+w.rand.between(10, 6*electionTicks)*tickPeriod)
-	w.traceEvent("FAULT: it does not Flush for µs", n, uint64(n.batchUntil-w.now))
-	for range 4 {
-		w.scheduleInGeneration(w.rand.between(0, n.batchUntil-w.now), n, func() { w.sendOneOperation(opSet, n) })
+	duration := n.batchUntil - w.now
+	w.traceEvent("FAULT: it does not Flush for µs", n, uint64(duration))
+	const writes = 4
+	for range writes {
+		w.scheduleInGeneration(w.rand.between(0, duration), n, func() { w.sendOneOperation(opSet, n) })
 	}
 }
 
 func (n *node) inLargeBatch() bool { return n.w.now < n.batchUntil }
+
+// anyNodeOrLeader returns a random server, with a bias toward the leader.
+func (w *world) anyNodeOrLeader() *node {
+	if leader := w.leader(); leader != nil && w.rand.oneIn(3) {
+		return leader
+	}
+	return w.anyNode()
+}

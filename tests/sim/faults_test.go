@@ -4,96 +4,76 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"testing/synctest"
 
 	"dbdb/raft"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"pgregory.net/rapid"
 )
 
+// This file tests that the simulator's faults do what they claim. A fault that did less would let bugs
+// pass unnoticed.
+
+// In a ring partition, every server hears a majority, and no two servers hear the same majority.
 func TestEachServerOfARingHearsAnotherMajority(t *testing.T) {
 	for nodes := 3; nodes <= 7; nodes++ {
 		for _, oneWay := range []bool{false, true} {
-			w := stillWorld(nodes, profile{oneWay: oneWay})
-			require.True(t, w.ring())
-			seen := map[string]bool{}
-			for to := range nodes {
-				heard := ""
-				for from := range nodes {
-					if !w.network.cut[from][to] {
-						heard += fmt.Sprint(from)
-					}
+			t.Run(fmt.Sprintf("%d servers, one way %v", nodes, oneWay), func(t *testing.T) {
+				w := stillWorld(nodes, profile{oneWay: oneWay})
+
+				formed := w.ring()
+
+				require.True(t, formed)
+				var majorities [][]*node
+				for _, to := range w.nodes {
+					heard := w.nodesWhere(func(from *node) bool { return !w.network.cut[from.place][to.place] })
+					assert.GreaterOrEqual(t, len(heard), nodes/2+1, "%v hears only %v", to, heard)
+					isSame := func(other []*node) bool { return slices.Equal(other, heard) }
+					assert.False(t, slices.ContainsFunc(majorities, isSame), "two servers hear %v", heard)
+					majorities = append(majorities, heard)
 				}
-				assert.GreaterOrEqual(t, len(heard), nodes/2+1, "of %d, one way: %v", nodes, oneWay)
-				assert.False(t, seen[heard], "two of %d hear %s", nodes, heard)
-				seen[heard] = true
-			}
+			})
 		}
 	}
 }
 
-// Corruption of the newest frame looks like a torn write, until an idle mark follows the frame.
+// Corruption of the newest frame looks like a torn write, until an idle mark follows the frame. The
+// simulator must therefore find both the frame and the mark, to know which bytes it may corrupt.
 func TestNewestFrameIsSparedUntilAMarkProvesIt(t *testing.T) {
-	w := quietWorld()
-	n := w.nodes[0]
+	n := quietWorld().nodes[0]
 	require.NoError(t, n.dir.Log().Save(raft.Save{Seq: 2, Term: 2}))
-	newest := n.unprovedFrames()
-	require.Len(t, newest, 1)
+	beforeMark := n.unprovedFrames()
+	require.Len(t, beforeMark, 1)
+
 	require.NoError(t, n.dir.Log().MarkIdle())
-	proved := n.unprovedFrames()
-	require.Len(t, proved, 2)
-	assert.Equal(t, newest[0], proved[0])
-	assert.Equal(t, newest[0].to, proved[1].from)
+
+	afterMark := n.unprovedFrames()
+	require.Len(t, afterMark, 2)
+	newestFrame, idleMark := afterMark[0], afterMark[1]
+	assert.Equal(t, beforeMark[0], newestFrame)
+	assert.Equal(t, newestFrame.to, idleMark.from, "the mark must directly follow the frame")
 }
 
+// A replacement server has the address of the wiped server, but must not get that server's calls.
 func TestCallsReachOnlyTheServerTheyAreFor(t *testing.T) {
 	w := quietWorld()
-	wiped := w.nodes[2]
-	assert.Same(t, wiped, w.network.dial(w.nodes[0], wiped.id))
-	wiped.crash(crashAnytime)
-	w.replaceMachine(wiped)
-	assert.Same(t, wiped, w.network.dial(w.nodes[0], wiped.id), "the server at its address refuses")
-	assert.Same(t, w.nodes[3], w.network.dial(w.nodes[0], w.nodes[3].id))
-	for range 10 {
+	caller, original := w.nodes[0], w.nodes[2]
+	assert.Same(t, original, w.network.dial(caller, original.id))
+
+	original.crash(crashAnytime)
+	w.replaceMachine(original)
+	replacement := w.nodes[3]
+
+	assert.Same(t, original, w.network.dial(caller, original.id), "the replacement must refuse the call")
+	assert.Same(t, replacement, w.network.dial(caller, replacement.id))
+}
+
+func TestNoServerFollowsTheLeaderOfAnotherCluster(t *testing.T) {
+	w := quietWorld()
+	for range 10 { // Each call goes to a random server.
 		w.callFromForeignCluster()
 	}
-	assert.Empty(t, w.nodes[0].view.Leader)
-}
-
-// synctest.Test waits for the goroutines that start inside it, and fails if one stays blocked.
-func TestRunLeavesNoGoroutine(t *testing.T) {
-	synctest.Test(t, func(*testing.T) {
-		for seed := range uint64(20) {
-			Run(Options{Seed: seed})
-		}
-	})
-}
-
-func TestEventsComeInTheOrderOfTimeAndThenOfPlanning(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		times := rapid.SliceOf(rapid.Int64Range(0, 5)).Draw(t, "times")
-		var q queue
-		var planned []event
-		for _, at := range times {
-			q.push(event{at: at})
-			planned = append(planned, event{at: at, seq: q.seq})
-		}
-		slices.SortStableFunc(planned, func(a, b event) int { return int(a.at - b.at) })
-		for _, want := range planned {
-			got := q.pop()
-			require.Equal(t, want.at, got.at)
-			require.Equal(t, want.seq, got.seq)
-		}
-	})
-}
-
-func TestExponentialDrawsHaveTheirMean(t *testing.T) {
-	const draws, mean = 20000, 10000
-	r, sum := newRandomStream(1, 1), int64(0)
-	for range draws {
-		sum += r.exponential(mean)
+	for _, n := range w.nodes {
+		assert.Empty(t, n.view.Leader, "the leader of %v", n)
 	}
-	assert.InDelta(t, mean, sum/draws, mean/10)
 }

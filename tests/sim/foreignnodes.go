@@ -9,6 +9,7 @@ import (
 // takes over the address of a wiped server, or when another cluster has the same address on record.
 // The production handshake must reject such calls.
 
+// These are the cluster IDs that the handshake compares.
 const (
 	thisCluster    = "this cluster"
 	anotherCluster = "another cluster"
@@ -20,6 +21,7 @@ type connection struct {
 	reached  *node       // the server that is listening at the address
 }
 
+// identity returns what the server says about itself in a handshake.
 func (n *node) identity() rpc.Identity { return rpc.Identity{Cluster: thisCluster, Self: n.id} }
 
 // dial returns the server that receives a call to the given ID. Normally that is the server with
@@ -28,7 +30,7 @@ func (n *node) identity() rpc.Identity { return rpc.Identity{Cluster: thisCluste
 func (nw *network) dial(from *node, to raft.NodeID) *node {
 	intended := nw.w.find(to)
 	reached := nw.serverAtAddressOf(intended)
-	conn := connection{from.id, to, reached}
+	conn := connection{from: from.id, to: to, reached: reached}
 	accepted, cached := nw.handshakes[conn]
 	if !cached {
 		err := rpc.Meet(from.identity(), reached.identity(), to)
@@ -40,7 +42,7 @@ func (nw *network) dial(from *node, to raft.NodeID) *node {
 	}
 	if !accepted {
 		nw.w.marks.hit(markTakenAddress)
-		return intended // This server was wiped, so the call gets no reply.
+		return intended // The intended server was wiped, so the call gets no reply.
 	}
 	return reached
 }
@@ -48,15 +50,18 @@ func (nw *network) dial(from *node, to raft.NodeID) *node {
 // serverAtAddressOf returns the server that now listens at n's address. That is n itself, unless n
 // was wiped and replaced.
 func (nw *network) serverAtAddressOf(n *node) *node {
+	if !n.wiped {
+		return n
+	}
 	for _, other := range nw.w.nodes {
-		if n.wiped && !other.wiped && other.name == n.name {
+		if !other.wiped && other.name == n.name {
 			return other
 		}
 	}
 	return n
 }
 
-// callFromForeignCluster has the leader of another cluster mistake a random server for its own follower.
+// callFromForeignCluster has the leader of another cluster mistake a random server for its follower.
 // The handshake must reject that leader. If the handshake succeeds, the foreign leader overwrites
 // the server's whole log in a later term, which makes a safety check fail.
 func (w *world) callFromForeignCluster() {
@@ -65,13 +70,17 @@ func (w *world) callFromForeignCluster() {
 		return
 	}
 	foreign := rpc.Identity{Cluster: anotherCluster, Self: "foreign.1"}
-	if err := rpc.Meet(foreign, n.identity(), n.id); err != nil {
-		return
+	err := rpc.Meet(foreign, n.identity(), n.id)
+	if err != nil {
+		return // The handshake has rejected the foreign leader, as it must.
 	}
-	a := raft.AppendEntriesArgs{Term: n.view.Term + 1, LeaderID: foreign.Self}
-	for i := range n.view.log.last() + 1 {
-		a.Entries = append(a.Entries, raft.Entry{Index: i + 1, Term: a.Term, Kind: raft.EntryNoop})
+
+	args := raft.AppendEntriesArgs{Term: n.view.Term + 1, LeaderID: foreign.Self}
+	last := n.view.log.last() + 1
+	for i := raft.Index(1); i <= last; i++ {
+		args.Entries = append(args.Entries, raft.Entry{Index: i, Term: args.Term, Kind: raft.EntryNoop})
 	}
-	w.check.trackReceivedEntries(n, 1, a.Entries[len(a.Entries)-1].Index)
-	n.handleInput(func() { n.replica.AppendEntries(a, func(raft.AppendEntriesReply) {}) })
+	w.check.trackReceivedEntries(n, 1, last)
+	ignoreReply := func(raft.AppendEntriesReply) {}
+	n.handleInput(func() { n.replica.AppendEntries(args, ignoreReply) })
 }

@@ -10,125 +10,190 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A partition that stays must not disturb the servers that can work: the leader stays for ten
-// seconds, in each of which writes succeed.
-func checkStable(t *testing.T, w *world) {
+// This file tests that a cluster keeps its leader under partitions that leave it a quorum. It also tests
+// the liveness checks themselves, which must excuse no more than Raft requires.
+
+// requireStableLeader lets the cluster settle, and then requires that one leader stays for ten seconds.
+// A write must succeed in each of those seconds, and the clients must make progress too.
+func requireStableLeader(t *testing.T, w *world) {
 	t.Helper()
 	w.runUntil(w.now + 10*w.maxElectionTimeout())
 	leader := w.leader()
 	require.NotNil(t, leader)
-	term, writes := leader.view.Term, w.clients.writes
-	for range 10 {
-		require.Empty(t, failing(func() { w.mustSucceed(w.now+w.maxElectionTimeout(), opSet, leader) }))
+	term := leader.view.Term
+	writesBefore := w.clients.writes
+
+	const seconds = 10
+	write := func() { w.mustSucceed(w.now+w.maxElectionTimeout(), opSet, leader) }
+	for range seconds {
+		require.Empty(t, failing(write))
 		w.runUntil(w.now + second)
 		require.Same(t, leader, w.leader())
 		require.Equal(t, term, leader.view.Term)
 	}
-	require.Greater(t, w.clients.writes, writes+20, "clients find the leader")
+	require.Greater(t, w.clients.writes, writesBefore+2*seconds, "the clients must find the leader")
 	w.clients.checkHistory()
 }
 
+// recoveredWorld returns a world of three servers that has passed the liveness checks, and its leader.
+func recoveredWorld(t *testing.T) (w *world, leader *node) {
+	t.Helper()
+	const seed, servers = 1, 3
+	w, _ = busyWorld(t, seed, servers)
+	require.Empty(t, failing(w.checkRecovery))
+	return w, w.establishedLeader()
+}
+
+// serverAfter returns the server that is the given number of places after n, wrapping around.
+func (w *world) serverAfter(n *node, places int) *node {
+	return w.nodes[(n.place+places)%len(w.nodes)]
+}
+
+// Two pairs of servers cannot reach each other, but both reach the fifth server, which is the bridge.
+// Each pair has a quorum with the bridge, and yet the pairs must not take the leadership from each other.
 func TestLeaderStaysAroundABridge(t *testing.T) {
 	for seed := range uint64(10) {
 		w, leader := busyWorld(t, seed, 5)
-		bridge := w.nodes[(leader.place+int(seed%2))%5]
-		side := func(n *node) int { return (n.place - bridge.place + 4) % 5 / 2 }
-		for _, a := range w.nodes {
-			for _, b := range w.nodes {
-				w.network.cut[a.place][b.place] = a != bridge && b != bridge && side(a) != side(b)
+		bridge := leader
+		if seed%2 == 1 {
+			bridge = w.serverAfter(leader, 1)
+		}
+		left := []*node{w.serverAfter(bridge, 1), w.serverAfter(bridge, 2)}
+		right := []*node{w.serverAfter(bridge, 3), w.serverAfter(bridge, 4)}
+
+		for _, a := range left {
+			for _, b := range right {
+				w.network.cut[a.place][b.place] = true
+				w.network.cut[b.place][a.place] = true
 			}
 		}
-		checkStable(t, w)
+
+		requireStableLeader(t, w)
 	}
 }
 
+// A follower that cannot send, or cannot receive, must not disturb the leader.
 func TestFollowerCutOffInOneDirectionDeposesNoLeader(t *testing.T) {
 	for seed := range uint64(10) {
-		for _, hears := range []bool{false, true} {
-			w, leader := busyWorld(t, seed, 3+2*int(seed%2))
-			n := w.nodes[(leader.place+1)%len(w.nodes)]
-			for k := range w.nodes {
-				if hears {
-					w.network.cut[n.place][k] = true
+		servers := 3
+		if seed%2 == 1 {
+			servers = 5
+		}
+		for _, cutOutgoing := range []bool{false, true} {
+			w, leader := busyWorld(t, seed, servers)
+			follower := w.serverAfter(leader, 1)
+
+			for _, other := range w.nodes {
+				if cutOutgoing {
+					w.network.cut[follower.place][other.place] = true
 				} else {
-					w.network.cut[k][n.place] = true
+					w.network.cut[other.place][follower.place] = true
 				}
 			}
-			checkStable(t, w)
+
+			requireStableLeader(t, w)
 			require.Same(t, leader, w.leader())
 		}
 	}
 }
 
-// An old message excuses a change of leader only if it can have caused it. Otherwise it would excuse
-// each bug in the handling of old messages.
+// checkQuiet excuses a change of leader only if a message from the fault phase can have caused the
+// change. Otherwise it would excuse every bug in the handling of old messages.
 func TestRecoveredClusterKeepsItsLeader(t *testing.T) {
-	for name, c := range map[string]struct {
-		old   messageKind
-		later raft.Term // of a removed server, above the leader's
-		fails check
+	tests := []struct {
+		name        string
+		oldMessage  messageKind
+		termsAhead  raft.Term // how far the term of a wiped server is ahead of the leader's term
+		wantFailure check     // or empty if checkQuiet must pass
 	}{
-		"no server has a later term":  {appendEntries, 0, liveness},
-		"a server has a later term":   {requestVote, 1, ""},
-		"the message asks for a vote": {timeoutNow, 0, ""},
-	} {
-		t.Run(name, func(t *testing.T) {
-			w, _ := busyWorld(t, 1, 3)
-			require.Empty(t, failing(w.checkRecovery))
-			leader := w.establishedLeader()
-			n := w.nodes[(leader.place+1)%3]
-			w.addWiped(leader.view.Term + c.later)
-			w.network.deliver(c.old, leader, n, true, 100*millisecond, func() {
-				n.handleInput(func() {
-					n.replica.Raft().HandleTimeoutNow(raft.TimeoutNowArgs{Term: leader.view.Term, LeaderID: leader.id})
-				})
-			})
-			assert.Equal(t, c.fails, failing(w.checkQuiet))
+		{name: "no server has a later term", oldMessage: appendEntries, wantFailure: liveness},
+		{name: "a server has a later term", oldMessage: requestVote, termsAhead: 1},
+		{name: "the message starts an election", oldMessage: timeoutNow},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			w, leader := recoveredWorld(t)
+			follower := w.serverAfter(leader, 1)
+			w.addWiped(leader.view.Term + tt.termsAhead)
+
+			// Whatever its kind, the old message makes the follower depose the leader, as a bug might.
+			deposeLeader := func() {
+				args := raft.TimeoutNowArgs{Term: leader.view.Term, LeaderID: leader.id}
+				follower.handleInput(func() { follower.replica.Raft().HandleTimeoutNow(args) })
+			}
+			const fromFaultPhase = true
+			w.network.deliver(tt.oldMessage, leader, follower, fromFaultPhase, 100*millisecond, deposeLeader)
+			failure := failing(w.checkQuiet)
+
+			assert.Equal(t, tt.wantFailure, failure)
 			assert.NotSame(t, leader, w.establishedLeader())
 		})
 	}
 }
 
-// addWiped adds a server that is gone, and was in this term.
+// addWiped adds a server that had reached the given term when its disk was wiped.
 func (w *world) addWiped(term raft.Term) {
-	n := newNode(w, len(w.nodes), "")
-	n.wiped, n.view.Term = true, term
+	n := newNode(w, len(w.nodes), onNewMachine)
+	n.wiped = true
+	n.view.Term = term
 	w.nodes = append(w.nodes, n)
 }
 
-// A slow disk may delay a reply until the faults have ended. It is as old as its call.
+// A slow disk may delay a reply until the faults have ended. The reply still belongs to the fault phase
+// if its request does, and only then may it depose the leader.
 func TestReplyIsAsOldAsItsCall(t *testing.T) {
-	for old, fails := range map[bool]check{true: "", false: liveness} {
-		w, _ := busyWorld(t, 1, 3)
-		require.Empty(t, failing(w.checkRecovery))
-		leader := w.establishedLeader()
-		to, args := w.nodes[(leader.place+1)%3].id, raft.RequestVoteArgs{Term: leader.view.Term, CandidateID: leader.id}
-		w.addWiped(args.Term + 1)
-		w.faultFree = !old
-		call(leader, to, requestVote, voteCodec, args, func(rep raft.RequestVoteReply, err error) {
-			leader.replica.Raft().HandleRequestVoteReply(to, args, rep)
-		}, func(_ *node, _ raft.RequestVoteArgs, reply func(raft.RequestVoteReply)) {
-			w.schedule(100*millisecond, func() { reply(raft.RequestVoteReply{Term: args.Term + 1}) })
+	tests := []struct {
+		name             string
+		sentInFaultPhase bool
+		wantFailure      check // or empty if checkQuiet must pass
+	}{
+		{name: "request from the fault phase", sentInFaultPhase: true},
+		{name: "request from the recovery phase", wantFailure: liveness},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			w, leader := recoveredWorld(t)
+			follower := w.serverAfter(leader, 1)
+			args := raft.RequestVoteArgs{Term: leader.view.Term, CandidateID: leader.id}
+			laterTerm := args.Term + 1
+			w.addWiped(laterTerm)
+			replyLate := func(_ *node, _ raft.RequestVoteArgs, reply func(raft.RequestVoteReply)) {
+				w.schedule(100*millisecond, func() { reply(raft.RequestVoteReply{Term: laterTerm}) })
+			}
+			handleReply := func(rep raft.RequestVoteReply, _ error) {
+				leader.replica.Raft().HandleRequestVoteReply(follower.id, args, rep)
+			}
+
+			w.faultFree = !tt.sentInFaultPhase
+			call(leader, follower.id, requestVote, voteCodec, args, handleReply, replyLate)
+			w.faultFree = true
+			failure := failing(w.checkQuiet)
+
+			assert.Equal(t, tt.wantFailure, failure)
 		})
-		w.faultFree = true
-		assert.Equal(t, fails, failing(w.checkQuiet), "old: %v", old)
 	}
 }
 
+// The liveness checks are fair only if the survivors are certain to be a healthy quorum.
 func TestSurvivorsAreAQuorumAndNotAllServers(t *testing.T) {
-	for nodes, least := range map[int]int{3: 2, 4: 3, 5: 3, 7: 4} {
-		w := stillWorld(nodes, profile{})
-		w.check.configurations = []configurationAt{{1, configurationOf(w.nodes)}}
-		w.nodes[0].corruptedFiles = []string{"a file"}
+	for _, servers := range []int{3, 4, 5, 7} {
+		w := stillWorld(servers, profile{})
+		w.check.configurations = []configurationAt{{index: 1, Configuration: configurationOf(w.nodes)}}
+		corrupted := w.nodes[0]
+		corrupted.corruptedFiles = []string{"a file"}
+
 		survivors := w.drawSurvivors()
-		assert.GreaterOrEqual(t, len(survivors), least)
-		assert.Less(t, len(survivors), nodes)
-		assert.NotContains(t, survivors, w.nodes[0])
-		w.nodes[1].model.unsynced = []raft.Save{{Entries: []raft.Entry{{Index: 2, Kind: raft.EntryConfiguration}}}}
-		assert.Nil(t, w.drawSurvivors(), "another configuration may need more servers")
+		assert.GreaterOrEqual(t, len(survivors), servers/2+1)
+		assert.Less(t, len(survivors), servers)
+		assert.NotContains(t, survivors, corrupted)
+
+		uncommitted := raft.Entry{Index: 2, Kind: raft.EntryConfiguration}
+		w.nodes[1].model.unsynced = []raft.Save{{Entries: []raft.Entry{uncommitted}}}
+		assert.Nil(t, w.drawSurvivors(), "an uncommitted configuration may need more servers")
 	}
 }
 
+// configurationOf returns a configuration in which the given servers are the voters.
 func configurationOf(nodes []*node) (c raft.Configuration) {
 	for _, n := range nodes {
 		c.Members = append(c.Members, raft.Member{ID: n.id, Role: raft.Voter})
@@ -136,24 +201,29 @@ func configurationOf(nodes []*node) (c raft.Configuration) {
 	return c
 }
 
-// Pre-votes are switched on only where Raft needs them to elect a leader.
-func TestPreVotesAreOnlySwitchedOnWhereServersDoNotKnowEachOther(t *testing.T) {
-	w, _ := busyWorld(t, 1, 3)
-	require.Empty(t, failing(w.checkRecovery))
+// The recovery phase switches pre-votes on only if Raft needs them to elect a leader: some server stays
+// faulty, and the working servers disagree about the voters.
+func TestPreVotesAreSwitchedOnOnlyIfSurvivorsDisagreeAboutVoters(t *testing.T) {
+	w, _ := recoveredWorld(t)
+	n1, n2 := w.nodes[0], w.nodes[1]
 	w.profile.raft.NoPreVote = true
-	w.survivors = w.nodes[:2]
-	assert.False(t, w.needsPreVote(), "all know the newest configuration")
+	w.survivors = []*node{n1, n2}
+	assert.False(t, w.needsPreVote(), "all servers know the newest configuration")
 
-	promotion := slices.Clone(w.nodes[0].view.Configuration.Members)
-	promotion = append(promotion, raft.Member{ID: "n4", Role: raft.Voter})
-	confs := w.nodes[0].view.configurations
-	w.nodes[0].view.configurations = append(confs, configurationAt{raft.Index(len(w.check.committed)) + 1, raft.Configuration{Members: promotion}})
-	assert.True(t, w.needsPreVote(), "n1 alone knows of a promotion")
-	w.nodes[0].view.configurations = confs
+	committed := n1.view.configurations
+	members := append(slices.Clone(n1.view.Configuration.Members), raft.Member{ID: "n4", Role: raft.Voter})
+	uncommitted := configurationAt{
+		index:         raft.Index(len(w.check.committed)) + 1,
+		Configuration: raft.Configuration{Members: members},
+	}
+	n1.view.configurations = append(committed, uncommitted)
+	assert.True(t, w.needsPreVote(), "only n1 knows of a promotion")
+	n1.view.configurations = committed
 
-	durable := &w.nodes[1].model.durable
-	durable.log = durable.log[:confs[len(confs)-1].index-1]
-	assert.True(t, w.needsPreVote(), "n2 does not have the newest configuration")
+	newest := committed[len(committed)-1]
+	n2.model.durable.log = n2.model.durable.log[:newest.index-1]
+	assert.True(t, w.needsPreVote(), "n2 lacks the newest configuration")
+
 	w.survivors = nil
-	assert.False(t, w.needsPreVote(), "all servers come back")
+	assert.False(t, w.needsPreVote(), "all servers recover")
 }

@@ -21,23 +21,25 @@ type logWriter struct {
 	syncs   int           // number of syncs so far (see scheduleSync)
 }
 
+// pendingSave is a Save, and the callback that tells the replica its outcome.
 type pendingSave struct {
 	save raft.Save
 	done func(error)
 }
 
-// Save implements replica.Disk.
+// Save implements replica.Disk. It only queues the Save, which a later event writes.
 func (l *logWriter) Save(save raft.Save, done func(error)) {
-	switch w := l.n.w; {
+	w := l.n.w
+	switch {
 	case w.isScripted() && w.stage.watch != nil:
 		w.stage.watch(saveEvent(l.n, save))
 	case w.options.All:
 		w.printf("%v (Save %d)", saveEvent(l.n, save), save.Seq)
 	}
-	l.n.w.check.checkSubmittedSave(l.n, save)
+	w.check.checkSubmittedSave(l.n, save)
 	l.queue = append(l.queue, pendingSave{save, done})
 	if len(l.batch) > 0 {
-		l.n.w.marks.hit(markSavesQueued)
+		w.marks.hit(markSavesQueued)
 	}
 	l.scheduleWrite()
 }
@@ -53,7 +55,7 @@ func (l *logWriter) scheduleWrite() {
 }
 
 // snapshotSwitchOperations is roughly how many file operations it takes to make a new snapshot the
-// current one.
+// current snapshot. The WAL does that when it writes a Save that has a snapshot.
 const snapshotSwitchOperations = 14
 
 // write writes all queued Saves to the WAL as one batch, and schedules their sync.
@@ -95,15 +97,15 @@ func (l *logWriter) write() {
 	}
 }
 
-// scheduleSync schedules the sync of the current batch. It may be called again for the same batch when
-// the disk becomes fast again. Only the earlier of the two events then syncs.
+// scheduleSync schedules the sync of the current batch. It may be called again for the same batch
+// when the disk becomes fast again. Only the earlier of the two events then syncs.
 func (l *logWriter) scheduleSync() {
 	if l.n.logStalled {
 		return
 	}
-	planned := l.syncs
+	syncsBefore := l.syncs
 	l.n.w.scheduleInGeneration(l.n.diskLatency(), l.n, func() {
-		if planned == l.syncs {
+		if l.syncs == syncsBefore {
 			l.sync()
 		}
 	})
@@ -113,7 +115,8 @@ func (l *logWriter) scheduleSync() {
 func (l *logWriter) sync() {
 	w := l.n.w
 	l.syncs++
-	if err := l.n.dir.Log().Sync(); err != nil {
+	err := l.n.dir.Log().Sync()
+	if err != nil {
 		l.fail(err)
 		return
 	}
@@ -135,7 +138,8 @@ func (l *logWriter) sync() {
 	}
 	l.scheduleWrite()
 	if !l.busy && w.profile.markIdle {
-		w.scheduleInGeneration(100*millisecond, l.n, l.markIdle)
+		const idleMarkDelay = 100 * millisecond
+		w.scheduleInGeneration(idleMarkDelay, l.n, l.markIdle)
 	}
 }
 
@@ -175,7 +179,8 @@ func (l *logWriter) markIdle() {
 	if l.busy {
 		return
 	}
-	if err := l.n.dir.Log().MarkIdle(); err != nil {
+	err := l.n.dir.Log().MarkIdle()
+	if err != nil {
 		l.n.w.check.checkWALError(l.n, err)
 		l.n.failed = err
 		l.n.finishStep()
@@ -187,9 +192,27 @@ func (l *logWriter) markIdle() {
 func (l *logWriter) fail(err error) {
 	l.n.w.check.checkWALError(l.n, err)
 	l.n.w.marks.hit(markDiskFailed)
-	batch := l.batch
-	l.n.handleInput(func() { batch[0].done(err) })
+	oldest := l.batch[0]
+	l.n.handleInput(func() { oldest.done(err) })
 	if l.n.up {
 		fail(diskFailureEndsProcess, "%v goes on after %v", l.n, err)
 	}
+}
+
+// diskLatency draws how long the next sync takes.
+func (n *node) diskLatency() int64 {
+	p := &n.w.profile
+	mean := p.diskMean
+	hasSlowDisk := n.place+1 == p.slowDisk
+	if hasSlowDisk {
+		mean *= 10
+	}
+	if n.w.now < n.slowUntil {
+		mean = max(mean, p.slowMean)
+	}
+	latency := p.diskMin + n.w.rand.exponential(mean)
+	if n.place < p.fastDisks {
+		return latency
+	}
+	return max(latency, p.syncTime)
 }

@@ -1,87 +1,94 @@
 package sim
 
-import "slices"
+import "fmt"
 
-// This file injects the faults that cut, clog or overflow network links.
+// This file injects the faults that affect whole links. A link that is cut loses its packets, and a
+// link that is clogged delays them. Each direction between two servers is a separate link.
 
-// These are the kinds of partition. Kinds 3 and 4 have no name: they split the servers at random.
+// partitionShape says how a partition divides the servers.
+type partitionShape int
+
 const (
-	leaderIsolated = 0 // The leader is alone on its side.
-	anyIsolated    = 1 // A random server is alone on its side.
-	bridgedSplit   = 2 // The split is random, and one server still reaches both sides.
-	downwardSplit  = 5 // The split is random, and packets still reach lower-numbered servers.
-	partitionKinds = 6
+	leaderIsolated   partitionShape = iota // The leader is alone on its side.
+	anyIsolated                            // A random server is alone on its side.
+	bridgedSplit                           // The split is random, and one server still reaches both sides.
+	randomSplit                            // Each server is on a random side.
+	randomSplitAgain                       // This repeats randomSplit, to make that shape twice as likely.
+	downwardSplit                          // The split is random, and packets still reach lower-numbered servers.
+
+	numPartitionShapes
+)
+
+// partitionSide says on which side of a partition a server is.
+type partitionSide int
+
+const (
+	neitherSide partitionSide = iota // A server on neither side is a bridge, which reaches both sides.
+	leftSide
+	rightSide
 )
 
 // partition splits the network in a random way, and schedules the end of the partition.
 func (w *world) partition() {
-	kind := w.rand.IntN(partitionKinds)
+	shape := partitionShape(w.rand.IntN(int(numPartitionShapes)))
 	w.marks.hit(markPartition)
-	w.hashEvent("FAULT: partition", nil, uint64(kind))
-	defer func() { w.printf("FAULT: a partition cuts%s", w.cutsText()) }()
-	w.scheduleFaultEnd(50*millisecond+w.rand.exponential(w.profile.partitionMean), func() {
+	w.hashEvent("FAULT: partition", nil, uint64(shape))
+	duration := 50*millisecond + w.rand.exponential(w.profile.partitionMean)
+	w.scheduleFaultEnd(duration, func() {
 		w.traceEvent("the partition ends", nil)
 		w.network.endPartitions()
 	})
+	formedRing := false
 	if w.profile.rings && w.rand.oneIn(3) {
-		formed := w.ring()
-		if formed {
-			return
-		}
+		formedRing = w.ring()
 	}
-	side := w.drawSides(kind)
-	heard := 0 // the side whose packets still cross a one-way partition
+	if !formedRing {
+		w.splitNetwork(shape)
+	}
+	w.printf("FAULT: a partition cuts%s", w.cutsText())
+}
+
+// splitNetwork divides the servers into two sides, and cuts the links between the sides.
+func (w *world) splitNetwork(shape partitionShape) {
+	sides := w.drawSides(shape)
+	heardSide := neitherSide // In a one-way partition, the packets from this side still cross.
 	if w.profile.oneWay {
 		w.marks.hit(markOneWay)
-		heard = 1 + w.rand.IntN(2)
+		heardSide = drawFrom(w.rand, leftSide, rightSide)
 	}
 	for _, from := range w.nodes {
 		for _, to := range w.nodes {
-			a, b := side[from.place], side[to.place]
-			crosses := a != b && a != 0 && b != 0
-			open := a == heard || (kind == downwardSplit && from.place > to.place)
-			if crosses && !open {
+			fromSide, toSide := sides[from.place], sides[to.place]
+			crosses := fromSide != toSide && fromSide != neitherSide && toSide != neitherSide
+			staysOpen := fromSide == heardSide || (shape == downwardSplit && from.place > to.place)
+			if crosses && !staysOpen {
 				w.network.cut[from.place][to.place] = true
 			}
 		}
 	}
 }
 
-// cutsText lists the links that are cut, each after a space.
-func (w *world) cutsText() string {
-	text := ""
-	for _, a := range w.nodes {
-		for _, b := range w.nodes {
-			forward, backward := w.network.cut[a.place][b.place], w.network.cut[b.place][a.place]
-			if forward && (!backward || a.place < b.place) {
-				text += " " + string(a.id) + choose(backward, "<->", "->") + string(b.id)
-			}
-		}
+// drawSides returns the side of each server in a partition of the given shape.
+func (w *world) drawSides(shape partitionShape) []partitionSide {
+	sides := make([]partitionSide, len(w.nodes))
+	for place := range sides {
+		sides[place] = drawFrom(w.rand, leftSide, rightSide)
 	}
-	return choose(text == "", " no link", text)
-}
-
-// drawSides assigns each server to side 1 or side 2 of a partition. A server on side 0 is a bridge,
-// which reaches both sides.
-func (w *world) drawSides(kind int) []int {
-	side := make([]int, len(w.nodes))
-	for k := range side {
-		side[k] = 1 + w.rand.IntN(2)
+	chosen := w.anyNode() // Some shapes isolate this server, or make it the bridge.
+	leader := w.leader()
+	if shape == leaderIsolated && leader != nil {
+		chosen = leader
 	}
-	alone := w.anyNode()
-	if leader := w.leader(); kind == leaderIsolated && leader != nil {
-		alone = leader
-	}
-	switch kind {
+	switch shape {
 	case leaderIsolated, anyIsolated:
-		for k := range side {
-			side[k] = 1
+		for place := range sides {
+			sides[place] = leftSide
 		}
-		side[alone.place] = 2
+		sides[chosen.place] = rightSide
 	case bridgedSplit:
-		side[alone.place] = 0
+		sides[chosen.place] = neitherSide
 	}
-	return side
+	return sides
 }
 
 // ring cuts the network so that each server hears a majority, but no two servers hear the same
@@ -96,12 +103,12 @@ func (w *world) ring() bool {
 	if n < 3 {
 		return false
 	}
-	w.rand.Shuffle(n, func(i, j int) { order[i], order[j] = order[j], order[i] })
-	near := (n/2 + 1) / 2 // how many neighbours on each side are enough for a majority
+	shuffleSlice(w.rand, order)
+	near := (n/2 + 1) / 2 // So many neighbours on each side are enough for a majority.
 	oneWay := w.profile.oneWay || n == 3
 	for i, from := range order {
 		for j, to := range order {
-			away := (i - j + n) % n
+			away := (i - j + n) % n // The sender is so many steps ahead of the receiver in the ring.
 			tooFar := min(away, n-away) > near
 			if oneWay {
 				tooFar = away > n/2
@@ -115,17 +122,20 @@ func (w *world) ring() bool {
 	return true
 }
 
+// linkEnds identifies a link by the places of its sender and its receiver.
+type linkEnds struct{ from, to int }
+
 // swizzle clogs random links one after another, and unclogs them in a different random order
 // (FoundationDB's swizzle-clog). Old packets then arrive together with much newer packets.
 func (w *world) swizzle() {
-	var links [][2]int
+	var links []linkEnds
 	for a := range w.nodes {
 		for b := range a {
 			if w.rand.oneIn(2) {
-				links = append(links, [2]int{a, b})
+				links = append(links, linkEnds{from: a, to: b})
 			}
 			if w.profile.oneWay && w.rand.oneIn(2) {
-				links = append(links, [2]int{b, a})
+				links = append(links, linkEnds{from: b, to: a})
 			}
 		}
 	}
@@ -136,12 +146,14 @@ func (w *world) swizzle() {
 	w.hashEvent("FAULT: stops links one after the other", nil, uint64(len(links)))
 	w.printf("FAULT: %d links stop one after the other", len(links))
 	step := w.rand.between(10, 1500) * millisecond / int64(len(links))
-	w.rand.Shuffle(len(links), func(i, j int) { links[i], links[j] = links[j], links[i] })
-	begin := w.now
-	for k, place := range w.rand.Perm(len(links)) {
-		w.schedule(int64(k)*step, func() {
+	shuffleSlice(w.rand, links) // The links are unclogged in this order.
+	clogOrder := w.rand.Perm(len(links))
+	allCloggedAt := w.now + int64(len(links))*step
+	for turn, i := range clogOrder {
+		uncloggedAt := allCloggedAt + int64(i)*step
+		w.schedule(int64(turn)*step, func() {
 			if !w.faultFree {
-				w.clog(links[place], begin+int64(len(links)+place)*step)
+				w.clog(links[i], uncloggedAt)
 			}
 		})
 	}
@@ -149,11 +161,11 @@ func (w *world) swizzle() {
 
 // clog holds back the packets on a link until the given time. It clogs both directions, unless the
 // profile asks for one-way faults.
-func (w *world) clog(link [2]int, until int64) {
-	a, b := link[0], link[1]
-	w.network.clogs[a][b] = max(w.network.clogs[a][b], until)
+func (w *world) clog(l linkEnds, until int64) {
+	clogs := w.network.clogs
+	clogs[l.from][l.to] = max(clogs[l.from][l.to], until)
 	if !w.profile.oneWay {
-		w.network.clogs[b][a] = max(w.network.clogs[b][a], until)
+		clogs[l.to][l.from] = max(clogs[l.to][l.from], until)
 	}
 }
 
@@ -167,7 +179,7 @@ func (w *world) park() {
 	from := w.anyNode()
 	to := w.anyNodeOrLeader()
 	w.marks.hit(markParked)
-	m := messageKind(1 + w.rand.IntN(int(numMessageKinds)-1))
+	m := messageKind(1 + w.rand.IntN(int(numMessageKinds)-1)) // This is any kind but noMessage.
 	w.network.parked = parked{from: from, to: to, kind: m}
 	w.hashMessage("FAULT: holds back to", m, from, to, nil)
 	w.printf("FAULT: the link %v->%v holds back each %s", from, to, messageNames[m])
@@ -190,8 +202,8 @@ func (w *world) isolateBriefly(n *node) { w.isolateFor(n, w.rand.between(100, 12
 func (w *world) isolateFor(n *node, duration int64) {
 	w.isolate(n)
 	w.scheduleFaultEnd(duration, func() {
-		for _, o := range w.nodes {
-			w.connect(n, o)
+		for _, other := range w.nodes {
+			w.connect(n, other)
 		}
 	})
 }
@@ -210,36 +222,22 @@ func (w *world) connect(a, b *node) {
 	w.network.cut[a.place][b.place], w.network.cut[b.place][a.place] = false, false
 }
 
-// link lists the packets in flight from one server to another, oldest first. It is used only if
-// the profile limits their number.
-type link []*packet
-
-type packet struct{ lost bool }
-
-// enter adds a packet to a link. If the link is full, its oldest packet is lost. If links have no
-// limit, enter returns nil.
-func (nw *network) enter(from, to *node) *packet {
-	capacity := nw.w.profile.linkCapacity
-	if capacity == 0 || nw.w.faultFree {
-		return nil
+// cutsText lists the links that are cut, as in " n1<->n2 n3->n1".
+func (w *world) cutsText() string {
+	text := ""
+	for _, a := range w.nodes {
+		for _, b := range w.nodes {
+			forward, backward := w.network.cut[a.place][b.place], w.network.cut[b.place][a.place]
+			switch {
+			case forward && !backward:
+				text += fmt.Sprintf(" %s->%s", a.id, b.id)
+			case forward && a.place < b.place:
+				text += fmt.Sprintf(" %s<->%s", a.id, b.id)
+			}
+		}
 	}
-	l := &nw.links[from.place][to.place]
-	if len(*l) >= capacity {
-		nw.w.marks.hit(markLinkFull)
-		(*l)[0].lost = true
-		*l = (*l)[1:]
+	if text == "" {
+		return " no link"
 	}
-	p := &packet{}
-	*l = append(*l, p)
-	return p
-}
-
-// leave removes a packet from its link. It returns false if the packet was lost to an overflow.
-func (nw *network) leave(from, to *node, p *packet) bool {
-	if p == nil {
-		return true
-	}
-	l := &nw.links[from.place][to.place]
-	*l = slices.DeleteFunc(*l, func(o *packet) bool { return o == p })
-	return !p.lost
+	return text
 }

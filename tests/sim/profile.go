@@ -17,22 +17,22 @@ import (
 // Times are in µs, and shares are per mille. A field whose name ends in Every is the mean time
 // between two occurrences of a fault, where 0 means never.
 type profile struct {
-	nodes     int // number of servers at the start
-	founders  int // number of servers in the first configuration
-	growth    growth
-	scenario  scenario
-	faultTime int64 // when the fault phase ends
+	nodes     int      // number of servers at the start
+	founders  int      // number of servers in the first configuration
+	growth    growth   // how the servers that are not founders join
+	scenario  scenario // a deliberate combination of faults (see scenarios.go)
+	faultTime int64    // when the fault phase ends
 
 	// These fields configure the servers.
 	raft             raft.Config
-	segmentBytes     int64
-	markIdle         bool // whether an idle server appends an idle mark to its WAL
-	readTimeoutTicks int
+	segmentBytes     int64 // size of a WAL segment
+	markIdle         bool  // whether an idle server appends an idle mark to its WAL
+	readTimeoutTicks int   // how long a read may wait at a server
 	batching         int   // share of inputs after which the Flush is delayed
 	batchDelay       int64 // longest delay of such a Flush
-	largeBatches     int   // share of a candidate's inputs that begin a large batch (see faults.go)
+	largeBatches     int   // share of a candidate's inputs that begin a large batch (see maybeBeginLargeBatch)
 
-	// These fields make the hardware slow. That is no fault, so they also apply in the recovery phase.
+	// These fields make the hardware slow in both phases of a run. See slowhardware.go.
 	roundTrip int64 // shortest round trip of every link
 	syncTime  int64 // shortest duration of a sync
 	fastDisks int   // number of servers, from the first on, to which syncTime does not apply
@@ -48,22 +48,22 @@ type profile struct {
 	uplink              int64 // bytes per second for a server's large packets, or 0 for no limit
 	callDeadline        int64 // how long a caller waits for a reply
 	refuseConnections   bool  // whether a call to a server that is down fails before the deadline
-	parkEvery           int64
+	parkEvery           int64 // see world.park
 	partitionEvery      int64
 	partitionMean       int64 // mean duration of a partition
 	oneWay              bool  // whether partitions and swizzles affect only one direction of a link
 	rings               bool  // whether some partitions are rings (see world.ring)
-	swizzleEvery        int64
+	swizzleEvery        int64 // see world.swizzle
 
-	// These fields configure crashes, pauses and clocks. See faults.go.
+	// These fields configure crashes, pauses and clocks. See faults.go and crashes.go.
 	crashEvery      int64
 	downMean        int64 // mean time until a server restarts
 	stops           int   // share of crashes that are replaced by an orderly stop
 	crashAtEdge     int   // share of crash points at which the server crashes (see crashPoint)
 	crashInRecovery int   // share of starts that crash during recovery
 	allCrashEvery   int64
-	hints           int // share of the other servers that are told when a process ends
-	falseHintEvery  int64
+	hints           int   // share of the other servers that are told when a process ends
+	falseHintEvery  int64 // see world.sendFalseHints
 	clockSkew       bool  // whether the servers' clocks run at different speeds
 	fastestClock    int64 // shortest time between two ticks
 	pauseEvery      int64
@@ -126,15 +126,25 @@ const (
 	growsDuringFaults               // The operator adds the other servers during the faults.
 )
 
-// electionTicks is the shortest election timeout, unless the hardware is slow. The longest is twice
-// as long. It does not follow the default of raft.Config, because scripts count their ticks.
+// electionTicks is the shortest election timeout, unless the hardware is slow. The longest timeout is
+// twice as long. The constant does not follow the default of raft.Config, because scripts count ticks.
 const electionTicks = 15
+
+// simHeartbeatTicks is the time between two heartbeats of a leader.
+const simHeartbeatTicks = 5
 
 // noSnapshots is a value of snapshotBytes that no log ever reaches, so it disables snapshots.
 const noSnapshots = 1 << 30
 
+// noTrailingEntries is a value of raft.Config.TrailingBytes with which a snapshot replaces all the
+// entries that it covers.
+const noTrailingEntries = -1
+
 // drawProfile draws the parameters of a run. Adding or reordering a draw changes what every seed
 // does.
+//
+// The functions below share a pattern: oneIn decides whether the run has a fault at all, and a second
+// draw decides how strong the fault is. Later draws may override earlier draws.
 func drawProfile(r randomStream) profile {
 	p := profile{faultTime: r.between(4, 15) * second}
 	p.nodes = drawFrom(r, 1, 2, 3, 3, 3, 3, 3, 4, 5, 5, 5, 5, 7)
@@ -147,10 +157,7 @@ func drawProfile(r randomStream) profile {
 	p.drawCorruption(r)
 	p.drawSnapshots(r)
 	p.drawClients(r)
-	if r.oneIn(3) {
-		p.changeEvery = r.between(200, 3000) * millisecond
-		p.spares = r.IntN(3)
-	}
+	p.drawMemberChanges(r)
 	p.quorumOnly = r.oneIn(2)
 	if r.oneIn(3) {
 		p.drawScenario(r)
@@ -160,29 +167,10 @@ func drawProfile(r randomStream) profile {
 	if r.oneIn(6) {
 		p.raiseEvery = r.between(200, 3000) * millisecond
 	}
-	p.fastestClock = tickPeriod / 2
-	if p.raiseEvery == 0 && r.oneIn(3) {
-		p.expiring = int(r.between(50, 800))
-		// A leader waits a quarter longer than a TTL, to allow for clock drift. A clock that is
-		// faster than this margin allows would expire keys early.
-		p.fastestClock = tickPeriod * 9 / 10
-		p.rare.doubleTick = 0
-	}
-	switch {
-	case p.growth == allFounders:
-		p.founders = p.nodes
-	case p.founders == 0 && r.oneIn(3):
-		// With several founders, two leaders can attempt different membership changes.
-		p.founders = 1 + r.IntN(p.nodes)
-	case p.founders == 0:
-		p.founders = 1
-	}
-	if r.oneIn(3) {
-		p.keyed = int(r.between(100, 1000))
-		p.window = int(r.between(1, 8))
-		p.copyDelay = drawFrom[int64](r, 20, 200, 2000) * millisecond
-	}
-	if !p.raft.NoPreVote { // Both the hint and slow elections need the pre-vote.
+	p.drawExpiry(r)
+	p.drawFounders(r)
+	p.drawKeyedWrites(r)
+	if !p.raft.NoPreVote { // Both hints and elections on slow hardware need pre-votes.
 		p.drawHints(r)
 		if p.scenario == noScenario && r.oneIn(4) {
 			p.drawSlowHardware(r)
@@ -194,6 +182,50 @@ func drawProfile(r randomStream) profile {
 	return p
 }
 
+func (p *profile) drawMemberChanges(r randomStream) {
+	if r.oneIn(3) {
+		p.changeEvery = r.between(200, 3000) * millisecond
+		p.spares = r.IntN(3)
+	}
+}
+
+// drawExpiry decides whether keys have TTLs, and therefore how fast a clock may run. Runs with two
+// versions of the program have no TTLs.
+func (p *profile) drawExpiry(r randomStream) {
+	p.fastestClock = tickPeriod / 2
+	if p.raiseEvery == 0 && r.oneIn(3) {
+		p.expiring = int(r.between(50, 800))
+		// A leader waits a quarter longer than a TTL, to allow for clock drift. A clock that is
+		// faster than this margin allows would expire keys early.
+		p.fastestClock = tickPeriod * 9 / 10
+		p.rare.doubleTick = 0
+	}
+}
+
+// drawFounders decides how many servers are in the first configuration.
+func (p *profile) drawFounders(r randomStream) {
+	switch {
+	case p.growth == allFounders:
+		p.founders = p.nodes
+	case p.founders > 0:
+		return // The scenario has chosen the number.
+	case r.oneIn(3):
+		// With several founders, two leaders can attempt different membership changes.
+		p.founders = 1 + r.IntN(p.nodes)
+	default:
+		p.founders = 1
+	}
+}
+
+func (p *profile) drawKeyedWrites(r randomStream) {
+	if r.oneIn(3) {
+		p.keyed = int(r.between(100, 1000))
+		p.window = int(r.between(1, 8))
+		p.copyDelay = drawFrom[int64](r, 20, 200, 2000) * millisecond
+	}
+}
+
+// drawHints decides how often servers are told that a peer's process has ended, rightly or wrongly.
 func (p *profile) drawHints(r randomStream) {
 	p.hints = drawFrom(r, 0, 500, 1000)
 	if r.oneIn(4) {
@@ -201,53 +233,10 @@ func (p *profile) drawHints(r randomStream) {
 	}
 }
 
-// DefaultElectionTicks returns the default of raft.Config.ElectionTicks. It equals the shortest
-// heartbeat interval that Validate rejects.
-func DefaultElectionTicks() int {
-	cfg := raft.Config{ID: "n1", Rand: randomStream{}, HeartbeatTicks: 1}
-	for cfg.Validate() == nil {
-		cfg.HeartbeatTicks++
-	}
-	return cfg.HeartbeatTicks
-}
-
-// hardwareLimits returns the limits up to which DESIGN.md promises progress. A shorter default
-// election timeout lowers them. A longer one does not raise them, because RPCs have fixed timeouts.
-func hardwareLimits() (maxRoundTrip, maxSyncTime int64) {
-	timeout := int64(DefaultElectionTicks()) * tickPeriod
-	return min(3*timeout, 600*millisecond), min(10*timeout, 2*second)
-}
-
-// drawSlowHardware draws links and disks from the whole supported range, and often its limits.
-func (p *profile) drawSlowHardware(r randomStream) {
-	maxRoundTrip, maxSyncTime := hardwareLimits()
-	p.roundTrip = drawFrom(r, millisecond, r.between(millisecond, maxRoundTrip), maxRoundTrip)
-	p.syncTime = drawFrom(r, r.between(0, maxSyncTime/10), r.between(0, maxSyncTime), maxSyncTime)
-	p.fastDisks = drawFrom(r, 0, r.IntN(p.nodes))
-
-	// With tiny batches or chunks, the number of slow rounds would grow with the log.
-	p.raft.MaxBatchBytes, p.raft.MaxUncommittedBytes = 1<<20, 1<<20
-	p.chunkBytes = raft.MaxChunkBytes
-	p.raft.ElectionTicks = DefaultElectionTicks()
-	p.readTimeoutTicks = 200
-	p.clientTimeout += 6 * p.slowRound() // A follower's read may wait for several rounds.
-
-	// Spread out the faults and the clients, so that elections can finish in between.
-	stretch := 1 + p.slowRound()/second
-	for _, t := range []*int64{&p.faultTime, &p.think, &p.crashEvery, &p.allCrashEvery, &p.partitionEvery, &p.diskFailEvery} {
-		*t *= stretch
-	}
-}
-
-// slowRound returns how much slow hardware may add to one RPC: a round trip, the sync in progress
-// when the request arrives, and the next sync. It is 0 for fast hardware.
-func (p *profile) slowRound() int64 { return p.roundTrip + 2*p.syncTime }
-
-// electionTimeout returns the shortest election timeout, in virtual time.
-func (p *profile) electionTimeout() int64 { return int64(p.raft.ElectionTicks) * tickPeriod }
-
+// drawServer draws the servers' settings. Tiny limits make a short run reach the code that handles
+// full batches, full pipelines and full WAL segments.
 func (p *profile) drawServer(r randomStream) {
-	p.raft = raft.Config{ElectionTicks: electionTicks, HeartbeatTicks: 5}
+	p.raft = raft.Config{ElectionTicks: electionTicks, HeartbeatTicks: simHeartbeatTicks}
 	p.raft.MaxInflight = drawFrom(r, 1, 2, 4, 64)
 	p.raft.MaxBatchBytes = drawFrom(r, 1, 64, 512, 1<<20)
 	p.raft.MaxUncommittedBytes = drawFrom(r, 256, 1<<20, 1<<20)
@@ -279,7 +268,7 @@ func (p *profile) drawNetwork(r randomStream) {
 	}
 	if r.oneIn(2) {
 		p.duplicate = int(r.between(1, 300))
-		p.maxRepeatDelay = drawFrom[int64](r, 20, 300, 20*electionTicks*10) * millisecond
+		p.maxRepeatDelay = drawFrom(r, 20*millisecond, 300*millisecond, 20*electionTicks*tickPeriod)
 	}
 	p.slowReplies = r.oneIn(8)
 	p.callDeadline = drawFrom[int64](r, 60, 200, 1000, 3000) * millisecond
@@ -371,7 +360,7 @@ func (p *profile) drawCorruption(r randomStream) {
 // which faults the snapshot files suffer.
 func (p *profile) drawSnapshots(r randomStream) {
 	p.snapshotBytes = drawFrom(r, 1, 1, 200, 1000, noSnapshots)
-	p.raft.TrailingBytes = drawFrom(r, -1, -1, 100, 500, 4<<20)
+	p.raft.TrailingBytes = drawFrom(r, noTrailingEntries, noTrailingEntries, 100, 500, 4<<20)
 	p.chunkBytes = drawFrom(r, 64, 256, raft.MaxChunkBytes)
 	p.filesMean = drawFrom[int64](r, 100, 1000, 30*millisecond)
 	if r.oneIn(4) {
@@ -405,20 +394,8 @@ func (p *profile) drawClients(r randomStream) {
 	}
 }
 
-// endFaults changes the profile for the recovery phase: disks become as fast as their hardware
-// allows, and crash points and rare events are disabled.
-func (p *profile) endFaults() {
-	p.batching = 0
-	p.writeDelay = 50
-	p.diskMin, p.diskMean = 100, 200
-	p.slowDisk = 0
-	p.clockSkew = false
-	p.crashAtEdge, p.crashInRecovery = 0, 0
-	p.rare = rareEvents{}
-	p.filesMean = 200
-	p.callDeadline = second
-	p.refuseConnections = true
-}
+// electionTimeout returns the shortest election timeout, in virtual time.
+func (p *profile) electionTimeout() int64 { return int64(p.raft.ElectionTicks) * tickPeriod }
 
 // maxNodes returns the largest number of servers that a run can have, including replacements.
 func (p *profile) maxNodes() int { return p.nodes + p.spares + p.maxCorrupted }

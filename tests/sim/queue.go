@@ -1,59 +1,90 @@
 package sim
 
-// This file holds the queue of scheduled events, a plain binary heap.
+// This file holds the queue of scheduled events. The queue decides the order of everything that
+// happens in a run, so that order must depend on nothing but the calls to push.
 
 // event is a function that runs at a given virtual time.
 type event struct {
-	at         int64  // virtual time, in µs
-	seq        uint64 // the order in which the events were scheduled
-	node       *node  // the server on which the event runs, or nil
-	generation uint64 // the server's generation that the event requires, or 0 for any
-	run        func()
+	at  int64  // virtual time, in µs
+	seq uint64 // the order in which the events were scheduled
+	run func()
+
+	// node is the server on which the event runs, or nil. The event waits while that server is paused.
+	node *node
+	// generation ties the event to one start of the server. The event is dropped if node.generation
+	// differs when the event is due, unless this field is anyGeneration.
+	generation uint64
 }
+
+// anyGeneration marks an event that survives the crashes and restarts of its server.
+const anyGeneration = 0
 
 // queue is a binary heap of events, ordered by time. Events with the same time run in the order
 // in which they were scheduled.
 type queue struct {
-	events []event
-	seq    uint64
+	events []event // No event runs before its parent. The children of i are 2i+1 and 2i+2.
+	seq    uint64  // the seq of the latest event that was pushed
 }
 
-func (q *queue) before(i, j int) bool {
-	a, b := &q.events[i], &q.events[j]
-	return a.at < b.at || (a.at == b.at && a.seq < b.seq)
-}
-
+// push schedules e behind all events that have the same time.
 func (q *queue) push(e event) {
 	q.seq++
 	e.seq = q.seq
 	q.events = append(q.events, e)
-	for i := len(q.events) - 1; i > 0; {
+	q.siftUp(len(q.events) - 1)
+}
+
+// pop removes and returns the next event. The queue must not be empty.
+func (q *queue) pop() event {
+	next := q.events[0]
+	last := len(q.events) - 1
+	q.events[0] = q.events[last]
+	q.events[last] = event{} // The garbage collector may then free the event's closure.
+	q.events = q.events[:last]
+	q.siftDown(0)
+	return next
+}
+
+// hasEventDueBy reports whether an event is scheduled for time t or earlier.
+func (q *queue) hasEventDueBy(t int64) bool { return len(q.events) > 0 && q.events[0].at <= t }
+
+// siftUp moves the event at index i toward the root, until its parent runs before it.
+func (q *queue) siftUp(i int) {
+	for i > 0 {
 		parent := (i - 1) / 2
-		if !q.before(i, parent) {
+		if !q.runsBefore(i, parent) {
 			return
 		}
-		q.events[i], q.events[parent] = q.events[parent], q.events[i]
+		q.swap(i, parent)
 		i = parent
 	}
 }
 
-func (q *queue) pop() event {
-	first := q.events[0]
-	last := len(q.events) - 1
-	q.events[0] = q.events[last]
-	q.events[last] = event{}
-	q.events = q.events[:last]
-	for i := 0; ; {
-		least := i
-		for child := 2*i + 1; child <= 2*i+2 && child < last; child++ {
-			if q.before(child, least) {
-				least = child
-			}
+// siftDown moves the event at index i toward the leaves, until it runs before its children.
+func (q *queue) siftDown(i int) {
+	for {
+		left, right := 2*i+1, 2*i+2
+		earliest := i
+		if left < len(q.events) && q.runsBefore(left, earliest) {
+			earliest = left
 		}
-		if least == i {
-			return first
+		if right < len(q.events) && q.runsBefore(right, earliest) {
+			earliest = right
 		}
-		q.events[i], q.events[least] = q.events[least], q.events[i]
-		i = least
+		if earliest == i {
+			return
+		}
+		q.swap(i, earliest)
+		i = earliest
 	}
 }
+
+func (q *queue) runsBefore(i, j int) bool {
+	a, b := &q.events[i], &q.events[j]
+	if a.at != b.at {
+		return a.at < b.at
+	}
+	return a.seq < b.seq
+}
+
+func (q *queue) swap(i, j int) { q.events[i], q.events[j] = q.events[j], q.events[i] }

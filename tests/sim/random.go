@@ -2,7 +2,8 @@ package sim
 
 import "math/rand/v2"
 
-// This file holds the simulator's random numbers.
+// This file holds the simulator's random numbers. They all derive from the run's seed, so adding,
+// removing or reordering a draw changes what a seed does from then on.
 
 // A run derives several random streams from its seed. Each start of a server gets its own stream,
 // so that a script can leave out one server without changing the election timeouts of the others.
@@ -19,36 +20,55 @@ func newRandomStream(seed, stream uint64) randomStream {
 	return randomStream{rand.New(rand.NewPCG(seed, stream))}
 }
 
-// Read implements io.Reader.
-func (c randomStream) Read(p []byte) (int, error) {
+// Read fills p with random bytes. It implements io.Reader, and never fails.
+func (r randomStream) Read(p []byte) (int, error) {
 	for k := range p {
-		p[k] = byte(c.Uint32())
+		p[k] = byte(r.Uint32())
 	}
 	return len(p), nil
 }
 
 // oneIn returns true with probability 1/n.
-func (c randomStream) oneIn(n int) bool { return c.IntN(n) == 0 }
+func (r randomStream) oneIn(n int) bool { return r.IntN(n) == 0 }
+
+// twoInThree returns true with probability 2/3.
+func (r randomStream) twoInThree() bool { return !r.oneIn(3) }
 
 // drawFrom returns one of choices at random. Callers repeat a choice to make it more likely.
-func drawFrom[T any](c randomStream, choices ...T) T { return choices[c.IntN(len(choices))] }
+func drawFrom[T any](r randomStream, choices ...T) T { return choices[r.IntN(len(choices))] }
 
-// perMille returns true with probability n/1000.
-func (c randomStream) perMille(n int) bool { return n > 0 && c.IntN(1000) < n }
+// shuffleSlice puts the elements of s in random order.
+func shuffleSlice[T any](r randomStream, s []T) {
+	r.Shuffle(len(s), func(i, j int) { s[i], s[j] = s[j], s[i] })
+}
+
+// perMille returns true with probability n/1000. If n is 0, it draws nothing, so a fault that is
+// disabled leaves the stream as it is.
+func (r randomStream) perMille(n int) bool { return n > 0 && r.IntN(1000) < n }
+
+// bitMask returns a byte in which one random bit is set.
+func (r randomStream) bitMask() byte { return 1 << r.IntN(8) }
 
 // between returns a number in [low, high].
-func (c randomStream) between(low, high int64) int64 { return low + c.Int64N(high-low+1) }
+func (r randomStream) between(low, high int64) int64 { return low + r.Int64N(high-low+1) }
 
 // exponential returns a roughly exponentially distributed number with the given mean, capped at
 // about ten times the mean. It avoids floats, because their rounding differs between machines.
-func (c randomStream) exponential(mean int64) int64 {
+//
+// An exponential wait outlasts each further half-life with probability 1/2. So exponential tosses a
+// coin for each whole half-life, and then adds a uniformly drawn part of the last half-life.
+func (r randomStream) exponential(mean int64) int64 {
 	if mean <= 0 {
 		return 0
 	}
-	half := mean*7/10 + 1 // the median, which is mean × ln 2
+	const maxHalfLives = 14
+	halfLife := mean*7/10 + 1 // This approximates mean × ln 2, and is never 0.
 	total := int64(0)
-	for steps := 0; steps < 14 && c.oneIn(2); steps++ {
-		total += half
+	for range maxHalfLives {
+		if !r.oneIn(2) {
+			break
+		}
+		total += halfLife
 	}
-	return total + c.Int64N(half)
+	return total + r.Int64N(halfLife)
 }

@@ -2,11 +2,11 @@ package sim
 
 import "dbdb/raft"
 
-// This file provokes events that are legal but rare in production.
+// This file provokes events that are legal but rare in production, such as an early timer or a late
+// reply. Raft must stay safe whatever the timing, so no such event may make a check fail.
 
-// rareEvents says how often servers do things that are always allowed but hardly ever happen
-// ("buggify" in FoundationDB). Each event is enabled in a quarter of the runs. Shares are per
-// mille.
+// rareEvents says how often each rare event happens in a run. Shares are per mille. FoundationDB
+// calls this technique "buggify".
 type rareEvents struct {
 	earlyTimer  int // share of ticks after which a timer fires early
 	doubleTick  int // share of ticks that are followed by a second tick at once
@@ -15,15 +15,23 @@ type rareEvents struct {
 	lateReply   int // share of replies that are sent late
 }
 
+// draw enables each event in a quarter of the runs, with a share of up to 5%.
 func (e *rareEvents) draw(r randomStream) {
-	for _, share := range []*int{&e.earlyTimer, &e.doubleTick, &e.snapshotNow, &e.lateSync, &e.lateReply} {
-		if r.oneIn(4) {
-			*share = int(r.between(1, 50))
+	drawShare := func() int {
+		if !r.oneIn(4) {
+			return 0
 		}
+		return int(r.between(1, 50))
 	}
+	e.earlyTimer = drawShare()
+	e.doubleTick = drawShare()
+	e.snapshotNow = drawShare()
+	e.lateSync = drawShare()
+	e.lateReply = drawShare()
 }
 
-// afterTick sometimes triggers the rare events that can follow a tick.
+// afterTick sometimes triggers the rare events that can follow a tick. Each of them is a step in
+// which the server may crash.
 func (n *node) afterTick() {
 	w, rare := n.w, &n.w.profile.rare
 	if n.up && w.rand.perMille(rare.doubleTick) {
@@ -54,14 +62,14 @@ func (n *node) fireTimer() {
 // takeSnapshot takes a snapshot however short the log is, unless a snapshot is being written.
 func (n *node) takeSnapshot() {
 	core := n.replica.Raft()
-	m, _, ok := core.NextSnapshot()
+	snapshot, _, ok := core.NextSnapshot()
 	if !ok || n.snapshots.own.busy {
 		return
 	}
 	n.w.marks.hit(markSnapshotNow)
-	n.snapshots.Write(m, n.store.Snapshot(), func(err error) {
+	n.snapshots.Write(snapshot, n.store.Snapshot(), func(err error) {
 		if err == nil {
-			core.Compact(m)
+			core.Compact(snapshot)
 		}
 	})
 }

@@ -7,42 +7,17 @@ import (
 	"dbdb/rpc"
 )
 
-// This file follows one RPC from its request to its reply or its deadline.
+// This file follows one RPC from its request to its reply or its deadline. The caller begins with
+// call. The receiver then runs arrive and reply, and the RPC ends at the caller in finish.
 
-// codec encodes and decodes the request and the reply of one RPC. It uses package rpc, as the real
-// transport does.
-type codec[A, R any] struct {
-	encodeArgs  func([]byte, A) []byte
-	decodeArgs  func([]byte) (A, error)
-	encodeReply func([]byte, R) []byte
-	decodeReply func([]byte) (R, error)
-}
-
-var (
-	voteCodec = codec[raft.RequestVoteArgs, raft.RequestVoteReply]{
-		rpc.EncodeRequestVoteArgs, rpc.DecodeRequestVoteArgs, rpc.EncodeRequestVoteReply, rpc.DecodeRequestVoteReply,
-	}
-	appendCodec = codec[raft.AppendEntriesArgs, raft.AppendEntriesReply]{
-		rpc.EncodeAppendEntriesArgs, rpc.DecodeAppendEntriesArgs, rpc.EncodeAppendEntriesReply, rpc.DecodeAppendEntriesReply,
-	}
-	snapshotCodec = codec[raft.InstallSnapshotArgs, raft.InstallSnapshotReply]{
-		rpc.EncodeInstallSnapshotArgs, rpc.DecodeInstallSnapshotArgs, rpc.EncodeInstallSnapshotReply, rpc.DecodeInstallSnapshotReply,
-	}
-	transferCodec = codec[raft.TimeoutNowArgs, raft.TimeoutNowReply]{
-		rpc.EncodeTimeoutNowArgs, rpc.DecodeTimeoutNowArgs, rpc.EncodeTimeoutNowReply, rpc.DecodeTimeoutNowReply,
-	}
-	readCodec = codec[raft.ReadIndexArgs, raft.ReadIndexReply]{
-		rpc.EncodeReadIndexArgs, rpc.DecodeReadIndexArgs, rpc.EncodeReadIndexReply, rpc.DecodeReadIndexReply,
-	}
-)
-
+// These errors end a call that gets no reply.
 var (
 	errDeadline = errors.New("no answer in time")
 	errRefused  = errors.New("connection refused")
 )
 
-// outgoingCall is one RPC. It ends exactly once, with the first reply or with an error, unless the
-// caller's process ends first.
+// outgoingCall is one RPC with a request of type A and a reply of type R. It ends exactly once, with
+// the first reply or with an error, unless the caller's process ends first.
 type outgoingCall[A, R any] struct {
 	from, to       *node
 	generation     uint64 // the caller's generation, which tells whether the caller has restarted
@@ -52,13 +27,14 @@ type outgoingCall[A, R any] struct {
 	serve          func(*node, A, func(R)) // the receiver's handler
 	fromFaultPhase bool                    // whether the call began in the fault phase
 	line           int                     // the recording's line for the request's latest arrival
-	request        *Message                // the request as a Stage sees it, or nil
+	request        *Message                // the request as a script sees it, or nil in a random run
 }
 
 // call starts an RPC. The request is encoded once and decoded each time that it arrives, so two
 // servers never share memory.
-func call[A, R any](from *node, to raft.NodeID, m messageKind, c codec[A, R], args A, done func(R, error),
-	serve func(*node, A, func(R)),
+func call[A, R any](
+	from *node, to raft.NodeID, m messageKind, c codec[A, R], args A,
+	done func(R, error), serve func(*node, A, func(R)),
 ) {
 	w := from.w
 	o := &outgoingCall[A, R]{
@@ -79,15 +55,18 @@ func call[A, R any](from *node, to raft.NodeID, m messageKind, c codec[A, R], ar
 	}
 	arrive := func() { o.arrive(packet) }
 	if w.isScripted() {
+		// The script decides whether the request arrives, and when the caller gives up.
 		expire := func() { o.finish("gives up on", errDeadline, nil) }
 		o.request = w.stage.sendRequest(describeRequest(from, o.to, args), arrive, expire)
 		return
 	}
+
+	send := func() { w.network.carry(m, from, o.to, o.fromFaultPhase, arrive) }
 	uplinkDelay := w.network.reserveUplink(from, len(packet))
 	if uplinkDelay == 0 {
-		w.network.carry(m, from, o.to, o.fromFaultPhase, arrive)
+		send()
 	} else {
-		w.scheduleInGeneration(uplinkDelay, from, func() { w.network.carry(m, from, o.to, o.fromFaultPhase, arrive) })
+		w.scheduleInGeneration(uplinkDelay, from, send)
 	}
 	from.mayCrash(crashAfterRequest)
 	w.scheduleInGeneration(uplinkDelay+o.deadline(args), from, func() { o.giveUp(args, errDeadline) })
@@ -99,7 +78,9 @@ func call[A, R any](from *node, to raft.NodeID, m messageKind, c codec[A, R], ar
 // deadline returns how long the caller waits for the reply. Slow hardware needs the timeouts of the
 // real transport (see rpc.Options), which are longer for replies that wait for a disk.
 func (o *outgoingCall[A, R]) deadline(args A) int64 {
-	if p := &o.from.w.profile; p.slowRound() == 0 {
+	p := &o.from.w.profile
+	hasFastHardware := p.slowRound() == 0
+	if hasFastHardware {
 		return p.callDeadline
 	}
 	switch describeRequest(o.from, o.to, args).Label {
@@ -109,8 +90,9 @@ func (o *outgoingCall[A, R]) deadline(args A) int64 {
 		return 10 * second
 	case "ReadIndex":
 		return 2 * second
+	default: // The other requests, such as heartbeats and pre-votes, wait for no disk.
+		return second
 	}
-	return second
 }
 
 // arrive passes the request to its receiver. It runs again if the network duplicated the request.
@@ -124,7 +106,8 @@ func (o *outgoingCall[A, R]) arrive(packet []byte) {
 	if err != nil {
 		fail(codecRoundTrip, "the %s from %v does not decode: %v", messageNames[o.kind], o.from, err)
 	}
-	if !versionsAllow(o.from, dest, args) {
+	appendArgs, _ := any(args).(raft.AppendEntriesArgs) // Any other request has no entries.
+	if !versionsAllow(o.from, dest, appendArgs.Entries) {
 		return
 	}
 	if w.options.All {
@@ -161,18 +144,25 @@ func (o *outgoingCall[A, R]) reply(args A, rep R) {
 	o.to.sendReplyMaybeLate(func() {
 		replyKind := o.kind + 1
 		// The reply to a call that has ended is ignored, so it cannot depose a leader.
-		old := o.fromFaultPhase && o.done != nil
-		w.network.carry(replyKind, o.to, o.from, old, func() {
-			if w.recorder != nil && o.isPending() {
-				w.recorder.message("deliver", describeReply(o.to, o.from, args, rep))
-			}
-			if w.options.All && o.isPending() {
-				w.printf("%v", describeReply(o.to, o.from, args, rep).event(Received))
-			}
-			o.finish("is answered by", nil, packet)
-		})
+		fromFaultPhase := o.fromFaultPhase && o.done != nil
+		w.network.carry(replyKind, o.to, o.from, fromFaultPhase, func() { o.receiveReply(args, rep, packet) })
 	})
 	o.to.mayCrash(crashAfterReply)
+}
+
+// receiveReply ends a call with the reply in packet. args and rep serve only to describe the reply.
+func (o *outgoingCall[A, R]) receiveReply(args A, rep R, packet []byte) {
+	if !o.isPending() {
+		return
+	}
+	w := o.from.w
+	if w.recorder != nil {
+		w.recorder.message("deliver", describeReply(o.to, o.from, args, rep))
+	}
+	if w.options.All {
+		w.printf("%v", describeReply(o.to, o.from, args, rep).event(Received))
+	}
+	o.finish("is answered by", nil, packet)
 }
 
 // isPending reports whether the caller is still waiting for the reply.
@@ -182,19 +172,22 @@ func (o *outgoingCall[A, R]) isPending() bool {
 
 // giveUp ends a call without a reply.
 func (o *outgoingCall[A, R]) giveUp(args A, err error) {
+	if !o.isPending() {
+		return
+	}
 	w := o.from.w
-	if w.recorder != nil && o.isPending() {
+	if w.recorder != nil {
 		w.recorder.message("expire", describeRequest(o.from, o.to, args))
 	}
-	if w.options.All && o.isPending() {
+	if w.options.All {
 		w.printf("%v: %v", describeRequest(o.from, o.to, args).event(Lost), err)
 	}
 	o.finish("gives up on", err, nil)
 }
 
 // finish passes err, or the reply in packet, to the caller. It does nothing if the call has already
-// ended. The text how describes the outcome in the hash.
-func (o *outgoingCall[A, R]) finish(how string, err error, packet []byte) {
+// ended. traceLabel describes the outcome in the run's trace.
+func (o *outgoingCall[A, R]) finish(traceLabel string, err error, packet []byte) {
 	if !o.isPending() {
 		return
 	}
@@ -205,8 +198,40 @@ func (o *outgoingCall[A, R]) finish(how string, err error, packet []byte) {
 			fail(codecRoundTrip, "a reply from %v does not decode: %v", o.to, err)
 		}
 	}
-	o.from.w.hashMessage(how, o.kind, o.from, o.to, packet)
+	o.from.w.hashMessage(traceLabel, o.kind, o.from, o.to, packet)
 	done := o.done
 	o.done = nil
 	o.from.handleInput(func() { done(rep, err) })
 }
+
+// codec encodes and decodes the request and the reply of one RPC. It uses package rpc, as the real
+// transport does.
+type codec[A, R any] struct {
+	encodeArgs  func([]byte, A) []byte
+	decodeArgs  func([]byte) (A, error)
+	encodeReply func([]byte, R) []byte
+	decodeReply func([]byte) (R, error)
+}
+
+var (
+	voteCodec = codec[raft.RequestVoteArgs, raft.RequestVoteReply]{
+		rpc.EncodeRequestVoteArgs, rpc.DecodeRequestVoteArgs,
+		rpc.EncodeRequestVoteReply, rpc.DecodeRequestVoteReply,
+	}
+	appendCodec = codec[raft.AppendEntriesArgs, raft.AppendEntriesReply]{
+		rpc.EncodeAppendEntriesArgs, rpc.DecodeAppendEntriesArgs,
+		rpc.EncodeAppendEntriesReply, rpc.DecodeAppendEntriesReply,
+	}
+	snapshotCodec = codec[raft.InstallSnapshotArgs, raft.InstallSnapshotReply]{
+		rpc.EncodeInstallSnapshotArgs, rpc.DecodeInstallSnapshotArgs,
+		rpc.EncodeInstallSnapshotReply, rpc.DecodeInstallSnapshotReply,
+	}
+	transferCodec = codec[raft.TimeoutNowArgs, raft.TimeoutNowReply]{
+		rpc.EncodeTimeoutNowArgs, rpc.DecodeTimeoutNowArgs,
+		rpc.EncodeTimeoutNowReply, rpc.DecodeTimeoutNowReply,
+	}
+	readCodec = codec[raft.ReadIndexArgs, raft.ReadIndexReply]{
+		rpc.EncodeReadIndexArgs, rpc.DecodeReadIndexArgs,
+		rpc.EncodeReadIndexReply, rpc.DecodeReadIndexReply,
+	}
+)

@@ -2,11 +2,13 @@ package sim
 
 import (
 	"io"
+	"slices"
 
 	"dbdb/raft"
 )
 
-// This file holds the world, which is the whole state of one run, and its event loop. Start here.
+// This file holds the world, which is the whole state of one run, and the event loop that advances
+// the world. Start here. doc.go defines the package's terms.
 
 // Virtual time is counted in microseconds.
 const (
@@ -26,15 +28,15 @@ type Options struct {
 // Result describes a finished run.
 type Result struct {
 	Seed    uint64
-	Hash    string // SHA-256 of all events, which identifies the run
-	Virtual int64  // virtual time that the run took, in µs
-	Events  int
-	Writes  int // number of acknowledged writes
-	Reads   int // number of successful reads
-	marks   marks
-	Profile string
+	Hash    string   // SHA-256 of all events, which identifies the run
+	Virtual int64    // virtual time that the run took, in µs
+	Events  int      // number of events that the run executed
+	Writes  int      // number of acknowledged writes
+	Reads   int      // number of successful reads
+	marks   marks    // how often each rare situation occurred
+	Profile string   // the run's parameters, as text
 	Failure *Failure // nil if no check failed
-	// Recording is the run as a script for package play. It is set if Options.Record is.
+	// Recording is the run as a script for package play. It is nil without Options.Record.
 	Recording []string
 }
 
@@ -55,26 +57,29 @@ type world struct {
 	marks    marks
 	recorder *recorder // nil if the run is not recorded
 	stage    *Stage    // nil unless a script drives the run
-	slowness *Failure  // the first failure of failSpeed, or nil
+	slowness *Failure  // the first time limit that the cluster missed, or nil
 
 	reconciling    bool       // whether the operator has started reconcileMembers
 	corruptedDisks int        // number of disks corrupted or destroyed so far
 	promotion      *promotion // the current attempt at the neededLearner scenario, or nil
 	faultFree      bool       // whether the fault phase is over
-	taskStoppers   []func()   // the functions that stop the coroutines of runTask
+	taskStoppers   []func()   // the functions that stop the clients' coroutines
 
-	// survivors lists the servers that recover after the fault phase, in a run in which only a
-	// quorum does. It is nil if all servers recover.
+	// survivors lists the servers that recover after the fault phase, in a run in which the
+	// other servers stay faulty. It is nil if all servers recover.
 	survivors []*node
 }
 
 // Run simulates one seed.
 func Run(o Options) Result { return drawWorld(o).run() }
 
+// drawWorld returns a world whose profile is drawn from the seed.
 func drawWorld(o Options) *world {
-	return newWorld(o, drawProfile(newRandomStream(o.Seed, profileStream)))
+	p := drawProfile(newRandomStream(o.Seed, profileStream))
+	return newWorld(o, p)
 }
 
+// newWorld returns a world at time 0, whose servers have empty disks and have not started.
 func newWorld(o Options, p profile) *world {
 	w := &world{
 		options: o,
@@ -87,7 +92,7 @@ func newWorld(o Options, p profile) *world {
 	w.check = newChecker(w)
 	w.clients = newClients(w)
 	for place := range w.profile.nodes {
-		n := newNode(w, place, "")
+		n := newNode(w, place, onNewMachine)
 		n.wanted = true
 		w.nodes = append(w.nodes, n)
 	}
@@ -136,7 +141,8 @@ func (w *world) checkResults() {
 	w.clients.checkAccepted()
 }
 
-// stopJobs stops the coroutines of all tasks and snapshot jobs, so that a run leaks no goroutine.
+// stopJobs stops the coroutines of the clients and of the snapshot jobs, so that a run leaks no
+// goroutine.
 func (w *world) stopJobs() {
 	for _, stop := range w.taskStoppers {
 		stop()
@@ -160,11 +166,12 @@ func (w *world) begin() {
 
 // format writes the first configuration to the disks of its members, the founders.
 func (w *world) format() {
+	founders := w.nodes[:w.profile.founders]
 	var members []raft.Member
-	for _, n := range w.nodes[:w.profile.founders] {
+	for _, n := range founders {
 		members = append(members, n.member())
 	}
-	for _, n := range w.nodes[:w.profile.founders] {
+	for _, n := range founders {
 		n.format(raft.Bootstrap(members...))
 	}
 }
@@ -172,13 +179,14 @@ func (w *world) format() {
 // isScripted reports whether a script, rather than the seed, decides what happens next.
 func (w *world) isScripted() bool { return w.stage != nil && !w.faultFree }
 
-// schedule schedules run to be called after delay.
+// schedule queues an event that calls run after delay. The event belongs to no server, so no pause
+// or crash affects it.
 func (w *world) schedule(delay int64, run func()) {
 	w.queue.push(event{at: w.now + delay, run: run})
 }
 
-// scheduleOnNode schedules an event on n. If n is paused when the event is due, the event waits until the
-// pause ends.
+// scheduleOnNode schedules an event on n. If n is paused when the event is due, the event waits
+// until the pause ends.
 func (w *world) scheduleOnNode(delay int64, n *node, run func()) {
 	w.queue.push(event{at: w.now + delay, node: n, run: run})
 }
@@ -195,7 +203,7 @@ func (w *world) step() {
 	e := w.queue.pop()
 	w.now = e.at
 	if n := e.node; n != nil {
-		cancelled := e.generation != 0 && e.generation != n.generation
+		cancelled := e.generation != anyGeneration && e.generation != n.generation
 		if cancelled {
 			return
 		}
@@ -211,7 +219,7 @@ func (w *world) step() {
 
 // runUntil runs all events that are due by time t, and leaves the clock at t.
 func (w *world) runUntil(t int64) {
-	for len(w.queue.events) > 0 && w.queue.events[0].at <= t {
+	for w.queue.hasEventDueBy(t) {
 		w.step()
 	}
 	w.now = t
@@ -226,4 +234,24 @@ func (w *world) find(id raft.NodeID) *node {
 	}
 	fail(addressing, "a call to %q, which no server is", id)
 	return nil
+}
+
+// nodesWhere returns a new slice of the servers for which matches is true.
+func (w *world) nodesWhere(matches func(*node) bool) []*node {
+	return slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return !matches(n) })
+}
+
+// anyNode returns a random server, which may be down or removed.
+func (w *world) anyNode() *node { return w.nodes[w.rand.IntN(len(w.nodes))] }
+
+// leader returns the running leader with the highest term, or nil if there is no leader.
+func (w *world) leader() *node {
+	var leader *node
+	for _, n := range w.nodes {
+		leads := n.up && n.view.State == raft.Leader
+		if leads && (leader == nil || n.view.Term > leader.view.Term) {
+			leader = n
+		}
+	}
+	return leader
 }

@@ -6,11 +6,12 @@ import "slices"
 //
 // The leader is cut off together with a few other servers, too few for a quorum. They continue to
 // follow it, while the remaining servers elect a new leader and commit writes. Clients read from
-// all servers meanwhile. A read on the old leader's side must never succeed, however the two sides
-// are made up.
+// all servers meanwhile. A read on the old leader's side must not succeed, because it could miss
+// those writes. onReadResult, which checks every read, would then report a stale read.
 
 // drawStrandedReaders adapts the profile to the scenario. The cluster has three or five voters. In
-// half of the runs, one more server comes and goes as a learner.
+// half of the runs, one more server, the visitor, joins the old leader's side as a learner. The old
+// leader must not count the visitor toward the quorum that confirms a read.
 func (p *profile) drawStrandedReaders(r randomStream) {
 	p.scenario = strandedReaders
 	p.nodes = drawFrom(r, 3, 5)
@@ -26,7 +27,7 @@ func (p *profile) drawStrandedReaders(r randomStream) {
 	}
 	p.faultTime = r.between(3, 8) * second
 	p.partitionEvery = 0
-	p.goodNetwork()
+	p.limitDelayAndLoss()
 	p.delayMin = min(p.delayMin, 10*millisecond)
 	p.diskMean = min(p.diskMean, 10*millisecond)
 	p.raft.NoCheckQuorum = r.oneIn(2) // Without CheckQuorum, the old leader never gives up.
@@ -58,7 +59,8 @@ func (w *world) strand(leader *node) {
 	}
 	for _, from := range w.nodes {
 		for _, to := range w.nodes {
-			w.network.cut[from.place][to.place] = slices.Contains(stranded, from) != slices.Contains(stranded, to)
+			crosses := slices.Contains(stranded, from) != slices.Contains(stranded, to)
+			w.network.cut[from.place][to.place] = crosses
 		}
 	}
 	if visitor != nil {
@@ -73,7 +75,7 @@ func (w *world) strand(leader *node) {
 		w.traceEvent("the partition ends", nil)
 		w.network.endPartitions()
 		if w.profile.visitingLearner {
-			w.nodes[w.profile.founders].wanted = false
+			w.visitingServer().wanted = false // The operator will remove the visitor again.
 		}
 		w.scheduleStranding()
 	})
@@ -82,18 +84,23 @@ func (w *world) strand(leader *node) {
 // drawCompanions picks as many other voters as can join the leader while the rest are a quorum.
 func (w *world) drawCompanions(leader *node) []*node {
 	conf := leader.view.Configuration
-	others := slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return n == leader || !conf.IsVoter(n.id) })
-	w.rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
-	return others[:max(0, len(others)-conf.Quorum())]
+	others := w.nodesWhere(func(n *node) bool { return n != leader && conf.IsVoter(n.id) })
+	shuffleSlice(w.rand, others)
+	companions := max(0, len(others)-conf.Quorum())
+	return others[:companions]
 }
 
-// absentVisitor returns the server that joins and leaves, if the run has one and it is not a member now.
+// visitingServer returns the visitor of a run that has one. It is the only server that is no founder.
+func (w *world) visitingServer() *node { return w.nodes[w.profile.founders] }
+
+// absentVisitor returns the visitor, or nil if the run has no visitor or the visitor is already a member.
 func (w *world) absentVisitor(leader *node) *node {
 	if !w.profile.visitingLearner {
 		return nil
 	}
-	visitor := w.nodes[w.profile.founders]
-	if _, isMember := leader.view.Configuration.Member(visitor.id); isMember {
+	visitor := w.visitingServer()
+	_, isMember := leader.view.Configuration.Member(visitor.id)
+	if isMember {
 		return nil
 	}
 	return visitor
@@ -101,12 +108,14 @@ func (w *world) absentVisitor(leader *node) *node {
 
 // readAndWriteFor schedules writes at the newest leader, and reads on both sides of the partition.
 func (w *world) readAndWriteFor(duration int64, stranded []*node) {
-	for range 10 {
-		w.schedule(w.rand.between(0, duration), func() { w.sendOneOperation(opSet, w.leader()) })
-		w.schedule(w.rand.between(0, duration), func() { w.sendOneOperation(opGet, drawFrom(w.rand, stranded...)) })
+	const writesAndStrandedReads, readsAnywhere = 10, 30
+	atRandomTime := func(send func()) { w.schedule(w.rand.between(0, duration), send) }
+	for range writesAndStrandedReads {
+		atRandomTime(func() { w.sendOneOperation(opSet, w.leader()) })
+		atRandomTime(func() { w.sendOneOperation(opGet, drawFrom(w.rand, stranded...)) })
 	}
-	for range 30 {
-		w.schedule(w.rand.between(0, duration), func() { w.sendOneOperation(opGet, w.anyNode()) })
+	for range readsAnywhere {
+		atRandomTime(func() { w.sendOneOperation(opGet, w.anyNode()) })
 	}
 }
 
@@ -116,8 +125,9 @@ func (w *world) readFromNewLeader() {
 	if w.profile.scenario != strandedReaders {
 		return
 	}
-	round := w.profile.delayMin + w.profile.delayMean + w.profile.diskMean
-	for range 4 {
-		w.schedule(w.rand.between(0, 2*round), func() { w.sendOneOperation(opGet, w.anyNode()) })
+	const reads = 4
+	for range reads {
+		delay := w.rand.between(0, 2*w.profile.typicalRound())
+		w.schedule(delay, func() { w.sendOneOperation(opGet, w.anyNode()) })
 	}
 }

@@ -6,8 +6,9 @@ import (
 	"dbdb/raft"
 )
 
-// In some runs only a quorum of the voters recovers when the faults end. These servers are the
-// survivors. This file chooses them, and gives every other server a permanent fault.
+// This file checks Raft's promise that a quorum is enough for progress. In some runs, only a quorum
+// of the voters recovers when the faults end. These servers are the survivors. This file chooses them,
+// and gives every other server a permanent fault. The survivors must then pass the liveness checks.
 //
 // A server that half works can stall a whole cluster. In Cloudflare's outage of 2020, for example,
 // a server's messages got through while messages to that server were lost.
@@ -16,8 +17,11 @@ import (
 type permanentFault uint8
 
 const (
+	// staysDown means that the server's process never starts again.
 	staysDown permanentFault = iota
+	// staysCut means that all links to and from the server are cut.
 	staysCut
+	// staysPaused means that the server's process is frozen.
 	staysPaused
 	// staysMute means that the server receives messages, but no survivor receives its messages.
 	staysMute
@@ -42,7 +46,7 @@ func (w *world) drawSurvivors() []*node {
 		return nil
 	}
 	newest := confs[len(confs)-1]
-	var eligible []*node
+	var eligible []*node // Only a voter with a healthy disk can be a survivor.
 	ineligible := 0
 	for _, n := range w.nodes {
 		if n.wiped {
@@ -55,14 +59,15 @@ func (w *world) drawSurvivors() []*node {
 		}
 	}
 	size := len(newest.Members)/2 + 1
-	if len(eligible) < size || len(eligible)+ineligible == size {
+	needsAllServers := len(eligible)+ineligible == size
+	if len(eligible) < size || needsAllServers {
 		return nil
 	}
 	// Sometimes more than a bare majority survives. The ineligible servers still stay faulty.
-	if w.rand.IntN(3) == 0 && ineligible > 0 {
+	if w.rand.oneIn(3) && ineligible > 0 {
 		size += w.rand.IntN(len(eligible) - size + 1)
 	}
-	w.rand.Shuffle(len(eligible), func(i, j int) { eligible[i], eligible[j] = eligible[j], eligible[i] })
+	shuffleSlice(w.rand, eligible)
 	survivors := eligible[:size]
 
 	needsOthers := func(conf raft.Configuration) bool {
@@ -87,14 +92,16 @@ func (w *world) mayHaveUncommitted(n *node, matches func(raft.Configuration) boo
 			return conf.index > commitIndex && matches(conf.Configuration)
 		})
 	}
-	d := &n.model.durable
-	for _, e := range d.log[min(commitIndex, d.last()):] {
+	durable := &n.model.durable
+	uncommitted := durable.log[min(commitIndex, durable.last()):]
+	for _, e := range uncommitted {
 		if e.kind == raft.EntryConfiguration {
 			return true
 		}
 	}
+	isConfiguration := func(e raft.Entry) bool { return e.Kind == raft.EntryConfiguration }
 	for _, save := range n.model.unsynced {
-		if slices.ContainsFunc(save.Entries, func(e raft.Entry) bool { return e.Kind == raft.EntryConfiguration }) {
+		if slices.ContainsFunc(save.Entries, isConfiguration) {
 			return true
 		}
 	}
@@ -126,8 +133,9 @@ func (w *world) injectPermanentFault(n *node) {
 		fault = staysDown
 	}
 	w.hashEvent("FAULT: until the end", n, uint64(fault))
-	w.printf("%v FAULT: %s", n, markNames[markStaysDown+mark(fault)])
-	w.marks.hit(markStaysDown + mark(fault))
+	faultMark := markStaysDown + mark(fault) // The marks are in the order of the faults.
+	w.printf("%v FAULT: %s", n, markNames[faultMark])
+	w.marks.hit(faultMark)
 	if fault == staysDown {
 		if n.up {
 			n.crash(crashAnytime)
@@ -140,13 +148,18 @@ func (w *world) injectPermanentFault(n *node) {
 	}
 	switch fault {
 	case staysPaused:
-		n.pausedUntil = 1 << 62
-		return
+		const forever = 1 << 62
+		n.pausedUntil = forever
 	case staysHung:
 		n.logStalled, n.snapshotsStalled = true, true
 		w.cutSomeLinks(n)
-		return
+	case staysCut, staysMute, staysDeaf:
+		w.cutLinksPermanently(n, fault)
 	}
+}
+
+// cutLinksPermanently cuts the links of a server that stays cut, mute or deaf.
+func (w *world) cutLinksPermanently(n *node, fault permanentFault) {
 	for _, other := range w.nodes {
 		if other == n {
 			continue
@@ -164,11 +177,11 @@ func (w *world) injectPermanentFault(n *node) {
 // cutSomeLinks cuts about half of a server's links, each in one direction or in both.
 func (w *world) cutSomeLinks(n *node) {
 	for _, other := range w.nodes {
-		if other == n || w.rand.IntN(2) == 0 {
+		if other == n || w.rand.oneIn(2) {
 			continue
 		}
-		const onlyIncoming, onlyOutgoing = 0, 1 // The other two values cut both directions.
-		direction := w.rand.IntN(4)
+		const onlyIncoming, onlyOutgoing, both = 0, 1, 2
+		direction := drawFrom(w.rand, onlyIncoming, onlyOutgoing, both, both)
 		if direction != onlyIncoming {
 			w.network.cut[n.place][other.place] = true
 		}
@@ -178,10 +191,10 @@ func (w *world) cutSomeLinks(n *node) {
 	}
 }
 
-// strandLeader lets a faulty leader reach only one survivor and the followers whose disks hang.
-// With five or more voters, the leader may then get enough replies to pass its quorum check, and
-// yet be unable to commit anything.
-func (w *world) strandLeader() {
+// makeLeaderDependOnHungFollowers lets a faulty leader reach only one survivor and the followers whose
+// disks hang. With five or more voters, the leader may then get enough replies to pass its quorum
+// check, and yet be unable to commit anything.
+func (w *world) makeLeaderDependOnHungFollowers() {
 	leader := w.leader()
 	if leader == nil || !w.keepsFault(leader) || leader.view.Configuration.Voters() < 5 {
 		return
@@ -191,8 +204,9 @@ func (w *world) strandLeader() {
 		return
 	}
 	w.traceEvent("FAULT: depends on a hung follower until the end", leader)
+	reachableSurvivor := w.survivors[0]
 	for _, other := range w.nodes {
-		reachable := other == leader || other == w.survivors[0] || isHungFollower(other)
+		reachable := other == leader || other == reachableSurvivor || isHungFollower(other)
 		w.network.cut[leader.place][other.place] = !reachable
 		w.network.cut[other.place][leader.place] = !reachable
 	}

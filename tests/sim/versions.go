@@ -27,9 +27,10 @@ func (n *node) chooseVersion(disk raft.Restored) {
 	w := n.w
 	mixedVersions := w.profile.raiseEvery > 0 && !w.faultFree
 	mayRunOld := mixedVersions && !isRaised(disk.Snapshot.Configuration) && !hasRaise(disk.Entries)
-	n.runsOldVersion = mayRunOld && w.rand.IntN(3) == 0
+	n.runsOldVersion = mayRunOld && w.rand.oneIn(3)
 }
 
+// isRaised reports whether the cluster version has been raised in c. A cluster begins at version 0.
 func isRaised(c raft.Configuration) bool { return c.Version > 0 }
 
 // hasRaise reports whether any of the entries is a configuration with a raised cluster version.
@@ -40,14 +41,16 @@ func hasRaise(entries []raft.Entry) bool {
 	})
 }
 
-// raiseVersion has the leader raise the cluster version, if all members are up and run the new version.
+// raiseVersion has the leader raise the cluster version, if all members are up and run the new
+// version. A member may still restart with the old version before the raise reaches its disk.
 func (w *world) raiseVersion() {
 	leader := w.leader()
 	if leader == nil || leader.runsOldVersion {
 		return
 	}
 	for _, m := range leader.view.Configuration.Members {
-		if n := w.find(m.ID); !n.up || n.runsOldVersion {
+		n := w.find(m.ID)
+		if !n.up || n.runsOldVersion {
 			return
 		}
 	}
@@ -62,18 +65,17 @@ func (w *world) raiseVersion() {
 }
 
 // versionsAllow reports whether the versions of two servers let a request pass between them. As in the
-// handshake of package rpc, a server that knows of the raise does not connect with an old server.
-// An old server also rejects a request that contains the raise.
-func versionsAllow(from, to *node, args any) bool {
+// handshake of package rpc, a server that knows of the raise does not connect with an old server. An
+// old server also rejects a request whose entries contain the raise.
+func versionsAllow(from, to *node, entries []raft.Entry) bool {
 	requiresNew := func(n *node) bool { return !n.runsOldVersion && n.up && n.replica.Raft().Version() > 0 }
-	if from.runsOldVersion != to.runsOldVersion && (requiresNew(from) || requiresNew(to)) {
+	versionsDiffer := from.runsOldVersion != to.runsOldVersion
+	if versionsDiffer && (requiresNew(from) || requiresNew(to)) {
 		from.w.marks.hit(markLeftBehind)
 		return false
 	}
-	if a, isAppend := args.(raft.AppendEntriesArgs); isAppend && to.runsOldVersion {
-		return !hasRaise(a.Entries)
-	}
-	return true
+	rejectsEntries := to.runsOldVersion && hasRaise(entries)
+	return !rejectsEntries
 }
 
 // checkVersionOnApply checks that an old server applies no command that needs the new version, and
@@ -82,12 +84,14 @@ func (c *checker) checkVersionOnApply(n *node, i raft.Index, cmd []byte) {
 	if !n.runsOldVersion {
 		return
 	}
-	if needs := kvstore.Needs(cmd); needs >= newVersion {
+	needs := kvstore.Needs(cmd)
+	if needs >= newVersion {
 		fail(knownCommands, "%v, of the earlier version, applies %d, which needs version %d", n, i, needs)
 	}
 	for _, conf := range c.configurationsUpTo(i) {
 		if isRaised(conf.Configuration) {
-			fail(knownCommands, "%v, of the earlier version, applies %d; the version of the cluster was raised at %d", n, i, conf.index)
+			fail(knownCommands, "%v, of the earlier version, applies %d; the version of the cluster was raised at %d",
+				n, i, conf.index)
 		}
 	}
 }

@@ -1,0 +1,95 @@
+package sim
+
+import "dbdb/raft"
+
+// This file implements the Transport through which a replica calls other servers. The methods for the
+// five RPCs have the same shape. Each shows the request to the checker, and then passes it to call
+// (rpc.go) with a function serve. serve runs on the receiver whenever the request arrives. It hands
+// the request to the receiver's replica, and shows the reply to the checker.
+
+// transport implements replica.Transport for the current process of server n.
+type transport struct{ n *node }
+
+// Configure implements replica.Transport. It checks the members' addresses, because a real
+// transport would dial them.
+func (t *transport) Configure(c raft.Configuration) {
+	t.n.contacts = c
+	for _, m := range c.Members {
+		want := t.n.w.find(m.ID).member()
+		if m.RaftAddr != want.RaftAddr {
+			fail(addressing, "%v looks for %s at %q", t.n, m.ID, m.RaftAddr)
+		}
+	}
+}
+
+// RequestVote implements replica.Transport.
+func (t *transport) RequestVote(to raft.NodeID, a raft.RequestVoteArgs, done func(raft.RequestVoteReply, error)) {
+	t.n.w.check.checkRequestVote(t.n, a)
+	serve := func(dest *node, a raft.RequestVoteArgs, reply func(raft.RequestVoteReply)) {
+		dest.replica.RequestVote(a, func(rep raft.RequestVoteReply) {
+			dest.w.check.checkRequestVoteReply(dest, a, rep)
+			reply(rep)
+		})
+	}
+	call(t.n, to, requestVote, voteCodec, a, done, serve)
+}
+
+// AppendEntries implements replica.Transport.
+func (t *transport) AppendEntries(to raft.NodeID, a raft.AppendEntriesArgs, done func(raft.AppendEntriesReply, error)) {
+	t.n.w.check.checkAppendEntries(t.n, a)
+	serve := func(dest *node, a raft.AppendEntriesArgs, reply func(raft.AppendEntriesReply)) {
+		dest.leaderHeardAt = dest.w.now
+		acked := ackOf(a) // This must come first, because the replica may modify a.Entries.
+		first, last := a.PrevLogIndex+1, a.PrevLogIndex+raft.Index(len(a.Entries))
+		dest.w.check.trackReceivedEntries(dest, first, last)
+		dest.replica.AppendEntries(a, func(rep raft.AppendEntriesReply) {
+			dest.w.check.checkAppendEntriesReply(dest, acked, rep)
+			reply(rep)
+		})
+	}
+	call(t.n, to, appendEntries, appendCodec, a, done, serve)
+}
+
+// ReadIndex implements replica.Transport.
+func (t *transport) ReadIndex(to raft.NodeID, a raft.ReadIndexArgs, done func(raft.ReadIndexReply, error)) {
+	check := t.n.w.check
+	check.checkReadIndexRequest(t.n, to)
+	// The read index must cover everything that was committed when the request was sent.
+	committed := raft.Index(len(check.committed))
+	serve := func(dest *node, a raft.ReadIndexArgs, reply func(raft.ReadIndexReply)) {
+		serveReadIndex(dest, a, func(rep raft.ReadIndexReply) {
+			check.checkReadIndexReply(dest, committed, rep)
+			reply(rep)
+		})
+	}
+	trackedDone := check.trackReadIndexReply(t.n, to, done)
+	call(t.n, to, readIndex, readCodec, a, trackedDone, serve)
+}
+
+// InstallSnapshot implements replica.Transport.
+func (t *transport) InstallSnapshot(
+	to raft.NodeID, a raft.InstallSnapshotArgs, done func(raft.InstallSnapshotReply, error),
+) {
+	t.n.w.check.checkInstallSnapshot(t.n, a)
+	serve := func(dest *node, a raft.InstallSnapshotArgs, reply func(raft.InstallSnapshotReply)) {
+		dest.leaderHeardAt = dest.w.now
+		dest.snapshots.chunkSource = snapshotSource{term: a.Term, from: a.LeaderID, index: a.LastIncludedIndex}
+		dest.replica.InstallSnapshot(a, func(rep raft.InstallSnapshotReply) {
+			dest.w.check.checkInstallSnapshotReply(dest, a, rep)
+			reply(rep)
+		})
+	}
+	call(t.n, to, installSnapshot, snapshotCodec, a, done, serve)
+}
+
+// TimeoutNow implements replica.Transport.
+func (t *transport) TimeoutNow(to raft.NodeID, a raft.TimeoutNowArgs, done func(raft.TimeoutNowReply, error)) {
+	t.n.w.check.checkTimeoutNow(t.n, t.n.w.find(to), a)
+	serve := func(dest *node, a raft.TimeoutNowArgs, reply func(raft.TimeoutNowReply)) {
+		dest.replica.TimeoutNow(a, func(rep raft.TimeoutNowReply) {
+			dest.w.check.checkReplyTerm(dest, rep.Term)
+			reply(rep)
+		})
+	}
+	call(t.n, to, timeoutNow, transferCodec, a, done, serve)
+}
