@@ -60,7 +60,8 @@
 //	node.go              a server that ticks and handles inputs
 //	network.go           packets between servers
 //	clients.go           clients that read and write
-//	checks.go            the list of all checks, and the checks after each step
+//	checks.go            the list of all checked properties
+//	checker.go           when the checks run
 //	liveness.go          the time limit for recovery, and what must happen by then
 //
 // The simulation's machinery:
@@ -107,32 +108,51 @@
 //	noderetries.go       writes that a node retries for its client
 //	idempotency.go       writes with an idempotency key
 //	expiry.go            keys with a TTL
+//	operationtext.go     operations and results in words
+//	task.go              running a retry loop that blocks, in virtual time
 //
 // Checks:
 //
+//	checks_log.go        appended and truncated entries
+//	checks_commits.go    committed and applied entries
+//	checks_leader.go     leaders, and leadership transfers
+//	checks_messages.go   the messages of Figure 2
 //	diskstate.go         the model of a server's persistent state
-//	checks_log.go        logs and commits
-//	checks_disk.go       durability, and recovery after a crash
+//	checks_disk.go       what a server saves
+//	checks_restart.go    what a server restores after a crash
 //	checks_snapshots.go  snapshots
-//	checks_members.go    membership changes
+//	checks_state.go      equal state machines
+//	checks_members.go    overlapping majorities
+//	checks_changes.go    when a leader may change the members
+//	checks_removal.go    removed servers
 //	checks_commands.go   the effects and results of commands
+//	checks_keyed.go      the results of keyed writes
 //	checks_clients.go    read indexes, and requests that wait for too long
 //	history.go           linearizability
 //
 // The output of a run:
 //
 //	trace.go             the events and their hash
-//	failure.go           a failure, and the events that led to it
+//	messagetext.go       messages in words
+//	failure.go           the description of a failure
+//	timeline.go          the events that led to a failure
 //	marks.go             coverage counters
 //	record.go            the run as a script
 //
 // Scripted runs:
 //
-//	stage.go             the Stage, and its timers, disks and crashes
+//	stage.go             the Stage
+//	stagesetup.go        the disks with which a script begins
+//	stageservers.go      crashing and starting servers
+//	stagedisks.go        writes and syncs
 //	stagemessages.go     delivering and losing messages
-//	stageclock.go        letting time pass for all servers
-//	stagerequests.go     requests of clients and the operator
+//	stageselect.go       how a script names messages
+//	stageclock.go        timers, and letting time pass
+//	stagerequests.go     the clients' requests
+//	stageoperator.go     the operator's requests
 //	stageevents.go       events and transcripts
+//	stagerules.go        the core's transitions in words
+//	stagetables.go       messages, servers and logs as text
 //	stagestate.go        the servers' state, for the playground
 //	stageclients.go      the clients' state, for the playground
 //	stagewrongresults.go the clients' wrong results, for the playground
