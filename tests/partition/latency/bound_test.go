@@ -1,5 +1,7 @@
 package latency
 
+// This file tests the bounds, and the judge of timed requests, on made-up samples.
+
 import (
 	"slices"
 	"testing"
@@ -10,47 +12,103 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-const ms = time.Millisecond
+const (
+	ms = time.Millisecond
+	// testBound is the bound of every sample in these tests.
+	testBound = 100 * ms
+	// These are durations of requests.
+	quick       = 1 * ms
+	overdue     = 2 * testBound
+	veryOverdue = 5 * testBound
+	stalled     = 3 * time.Second
+)
 
-// took returns requests of one kind with a bound of 100 ms.
-func took(count int, kind string, d time.Duration) []sample {
-	s := sample{history.Op{Return: d, Outcome: history.Succeeded}, kind, 100 * ms}
+// requests returns count successful requests of one kind, each of which took the given time.
+func requests(count int, kind string, took time.Duration) []sample {
+	s := sample{Op: history.Op{Return: took, Outcome: history.Succeeded}, kind: kind, bound: testBound}
 	return slices.Repeat([]sample{s}, count)
 }
 
-func problemOf(isExact bool, samples ...[]sample) string {
-	problem, _ := judge(slices.Concat(samples...), isExact)
-	return problem
-}
-
 func TestBoundFollowsTheSpeeds(t *testing.T) {
-	m := measurement{Speeds: Speeds{RoundTrip: 20 * ms, ClientRoundTrip: ms, Fsync: 5 * ms}, leader: 0, clusterSize: 5}
-	assert.Equal(t, 2*(1+20+5)*ms+boundSlack, m.bound(m.write(0, 0)))
-	assert.Equal(t, 2*(1+40+5)*ms+boundSlack, m.bound(m.write(1, 0)))
-	assert.Equal(t, 2*(1+20)*ms+boundSlack, m.bound(m.read(0)))
+	const (
+		leader, follower = 0, 1
+		clientRoundTrip  = 1 * ms
+		roundTrip        = 20 * ms
+		fsync            = 5 * ms
+	)
+	speeds := Speeds{RoundTrip: roundTrip, ClientRoundTrip: clientRoundTrip, Fsync: fsync}
+	m := measurement{Speeds: speeds, leader: leader, clusterSize: 5}
+	tests := []struct {
+		name  string
+		work  work
+		ideal time.Duration
+	}{
+		{"write at the leader", m.smallWrite(leader), clientRoundTrip + roundTrip + fsync},
+		{"write at a follower", m.smallWrite(follower), clientRoundTrip + 2*roundTrip + fsync},
+		{"read at the leader", m.read(leader), clientRoundTrip + roundTrip},
+	}
+	for _, test := range tests {
+		assert.Equal(t, 2*test.ideal+boundSlack, m.bound(test.work), test.name)
+	}
 }
 
-func TestAFewRequestsMayBeLate(t *testing.T) {
-	assert.Empty(t, problemOf(true, took(90, "writes", 100*ms), took(10, "writes", 500*ms)))
-	assert.Contains(t, problemOf(true, took(85, "writes", 100*ms), took(15, "writes", 101*ms)), "15 of 100 writes")
+func TestOneInTenRequestsMayBeLate(t *testing.T) {
+	samples := slices.Concat(requests(90, "writes", testBound), requests(10, "writes", veryOverdue))
+
+	problem, _ := judge(samples, boundsAndStalls)
+
+	assert.Empty(t, problem)
+}
+
+func TestManyRequestsMayNotBeEvenSlightlyLate(t *testing.T) {
+	samples := slices.Concat(requests(85, "writes", testBound), requests(15, "writes", testBound+ms))
+
+	problem, _ := judge(samples, boundsAndStalls)
+
+	assert.Contains(t, problem, "15 of 100 writes")
 }
 
 func TestOneKindCannotHideAmongAnother(t *testing.T) {
-	assert.Contains(t, problemOf(true, took(1000, "reads", ms), took(5, "watches", 200*ms)), "5 of 5 watches")
+	samples := slices.Concat(requests(1000, "reads", quick), requests(5, "watches", overdue))
+
+	problem, _ := judge(samples, boundsAndStalls)
+
+	assert.Contains(t, problem, "5 of 5 watches")
 }
 
-func TestWithInterruptsOnlyAStallCounts(t *testing.T) {
-	assert.Empty(t, problemOf(false, took(10, "long polls", 500*ms)))
-	assert.Contains(t, problemOf(false, took(99, "long polls", ms), took(1, "long polls", 3*time.Second)), "stalled")
+func TestStallsOnlyAllowsLateRequests(t *testing.T) {
+	samples := requests(10, "long polls", veryOverdue)
+
+	problem, _ := judge(samples, stallsOnly)
+
+	assert.Empty(t, problem)
 }
 
-func TestAQuickFailureIsNoSuccess(t *testing.T) {
-	rejected := took(1, "writes", ms)
-	rejected[0].Outcome = history.Failed
-	assert.Equal(t, &rejected[0], findFailure(append(took(5, "reads", time.Minute), rejected...)))
+func TestStallsOnlyReportsASingleStall(t *testing.T) {
+	samples := slices.Concat(requests(99, "long polls", quick), requests(1, "long polls", stalled))
+
+	problem, _ := judge(samples, stallsOnly)
+
+	assert.Contains(t, problem, "stalled")
 }
 
 func TestSlowWritesAreNotBlamedOnTheRequestsThatWaitForThem(t *testing.T) {
-	problem := problemOf(true, took(20, "long polls", 200*ms), took(20, "watches", 200*ms), took(20, "writes at the leader", 200*ms))
+	samples := slices.Concat(
+		requests(20, "long polls", overdue),
+		requests(20, "watches", overdue),
+		requests(20, "writes at the leader", overdue),
+	)
+
+	problem, _ := judge(samples, boundsAndStalls)
+
 	assert.Contains(t, problem, "writes at the leader")
+}
+
+func TestQuickRejectionIsAFailureButSlowSuccessIsNot(t *testing.T) {
+	rejected := sample{Op: history.Op{Return: quick, Outcome: history.Failed}, kind: "writes", bound: testBound}
+	samples := append(requests(5, "reads", time.Minute), rejected)
+
+	failure := findFailure(samples)
+
+	assert.Equal(t, &rejected, failure)
 }

@@ -1,6 +1,20 @@
-// Package latency checks that requests take little longer than physics requires. In virtual time, computation is free, so
-// all that a request must wait for is round trips and fsyncs, which the manual counts.
+// Package latency checks the guarantee "latency": a request takes little longer than the round trips and fsyncs that it
+// needs. In virtual time, computation is free, so a request has no reason to wait for anything else.
 //
-// A drill of package nemesis creates a [Load], starts some of its clients, and then lets it measure. load.go runs and
-// times the requests, clients.go says which requests there are, and bound.go judges them.
+// A drill (a scripted fault) of package nemesis creates a [Load], starts some of its clients, and calls [Load.Measure].
+//
+// # Terms
+//
+//   - The work of a request is the round trips, fsyncs and bytes that it must wait for, one after the other.
+//   - The ideal time of a request is the time that its work takes.
+//   - The bound of a request is its ideal time, plus allowances. A request that exceeds its bound is late.
+//   - A kind is a group of requests that are judged together, such as "writes at a follower".
+//
+// # Files
+//
+//	load.go      sends requests at steady rates, and times them
+//	clients.go   the writes, reads, renewals, long polls and watches of a load
+//	goclient.go  the writes and locks of a load's Go clients
+//	work.go      the work of each request, and its ideal time
+//	bound.go     the bounds, and the judge of the timed requests
 package latency
