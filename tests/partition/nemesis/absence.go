@@ -1,5 +1,8 @@
 package nemesis
 
+// This file has two drills (scripted faults) that keep a follower away until it needs a snapshot. They check what the
+// follower serves when it returns. Each gets the nodes in random order, with that follower first.
+
 import (
 	"fmt"
 	"net/http"
@@ -7,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"dbdb/kvstore/api"
 	"dbdb/tests/partition/cluster"
 	"dbdb/tests/partition/history"
 	"dbdb/tests/partition/run"
@@ -15,76 +17,79 @@ import (
 	"dbdb/tests/verdict"
 )
 
-// This file keeps a follower away while the cluster moves on, and checks what the follower serves when it returns.
-
-// isolateUntilCompacted cuts off a follower for longer than a watch may be stale. Meanwhile the others compact the
-// entries that it lacks.
+// isolateUntilCompacted checks that a follower recovers from a long partition.
+//
+// It cuts off the follower, and has the other nodes compact the entries that the follower lacks. The partition lasts
+// longer than a watch may be stale, so the workloads notice if the follower keeps its watches open.
+//
+// It expects the follower to serve reads again soon after the links are healed.
 func isolateUntilCompacted(n *Nemesis, order []int) {
-	n.Sleep(2 * time.Second) // the follower first sees a healthy cluster, and must later stop reporting it
+	follower, others := order[0], order[1:]
+	n.Sleep(2 * time.Second) // The follower first sees a healthy cluster, and must later stop reporting it as healthy.
 	n.partition(isolate, order)
 	begin := n.Now()
-	n.compactLogs(order[1:])
-	untilWrite := time.Duration(n.World.Pace) * 200 * time.Millisecond // of a watched key
-	for !n.Overdue(begin, untilWrite+workload.WatchBound+time.Second+n.World.Steps(10)) && n.Ctx.Err() == nil {
+	n.compactLogs(others)
+
+	// A watch becomes stale only once a workload has written its key.
+	untilWatchedWrite := time.Duration(n.World.Pace) * 200 * time.Millisecond
+	absence := untilWatchedWrite + workload.WatchBound + time.Second + n.World.Steps(10)
+	for !n.Overdue(begin, absence) && n.Ctx.Err() == nil {
 		n.Sleep(100 * time.Millisecond)
 	}
-	if n.IsVirtual() { // A real machine may be too busy for the bound.
-		n.checkReturn(order[0], order[1])
+	if n.IsVirtual() { // A real machine may be too busy for the time limit of this check.
+		n.checkReturn(follower, others[0])
 	}
 }
 
-// stopUntilCompacted stops a follower for so long that the leader's backoff between dials reaches its limit. Meanwhile
-// the others compact their logs, and replace a member if they can spare one. The follower restarts in isolation.
+// stopUntilCompacted checks that a follower recovers from a long stop.
+//
+// It stops the follower until the leader's backoff between dials has reached its limit. Meanwhile the other nodes
+// compact their logs, and replace a member if they can spare one. The follower then restarts in isolation.
+//
+// It expects the isolated follower not to serve an empty store. Once the links are healed, the follower must soon serve
+// reads, and know the current members.
 func stopUntilCompacted(n *Nemesis, order []int) {
 	const absence = 15 * time.Second
-	absent, others := order[0], order[1:]
-	n.stopGracefully(absent)
-	begin := n.Now()
-	if n.Size >= 5 {
-		n.wipeAndRejoin(others[0], others[1:])
+	follower, others := order[0], order[1:]
+	n.stopGracefully(follower)
+	restartAt := n.Now() + absence
+	survivesTwoFailures := n.Size >= 5
+	if survivesTwoFailures {
+		replaced, remaining := others[0], others[1:]
+		n.wipeAndRejoin(replaced, remaining)
 	}
 	n.compactLogs(others)
-	n.Sleep(begin + absence - n.Now())
+	n.Sleep(restartAt - n.Now())
+
 	n.partition(isolate, order)
-	n.set(absent, nodeState{})
-	n.checkStaleReadAfterRestart(absent)
-	n.checkReturn(absent, others[0])
+	n.set(follower, healthy)
+	n.checkStaleReadAfterRestart(follower)
+	n.checkReturn(follower, others[0])
 }
 
-// wipeAndRejoin replaces a member by a new server of the same name.
-func (n *Nemesis) wipeAndRejoin(node int, others []int) {
-	n.set(node, nodeState{down: true})
-	if !n.remove(node, others) {
-		return
-	}
-	n.Backend.Wipe(node)
-	n.set(node, nodeState{unreliable: true})
-	n.Await(history.NodeName(node)+" rejoins as a voter", func() bool {
-		st := n.status(node)
-		return st.Ready && slices.Contains(voterIDs(st), st.ID)
-	})
-	n.set(node, nodeState{})
-}
-
-// checkStaleReadAfterRestart checks a node that cannot hear a leader. It must serve the keys of its snapshot, or respond
-// with 503. An empty store would tell its clients that all their keys are gone.
+// checkStaleReadAfterRestart checks a restarted node that cannot hear a leader. The node must serve the keys of its
+// snapshot, or reject the read. An empty store would tell its clients that all their keys are gone.
 func (n *Nemesis) checkStaleReadAfterRestart(node int) {
-	restart := n.Event("nemesis", "%s restarts, cut off from all other nodes", history.NodeName(node))
+	const noResponse = 0
+	name := history.NodeName(node)
+	restart := n.Event("nemesis", "%s restarts, cut off from all other nodes", name)
 	reader := n.NewHTTPClient(history.Linearizability, "reader", node, run.NodeTimeout)
 	var scan run.Response
-	n.Await(history.NodeName(node)+" responds to a stale read", func() bool {
+	n.Await(name+" responds to a stale read", func() bool {
 		scan = reader.Send(http.MethodGet, "/v1/kv?consistency=stale&limit=1", "")
-		return scan.Status != 0
+		return scan.Status != noResponse
 	})
+
 	hasKeys := strings.Contains(scan.Body, `"key":`)
 	if scan.Status == http.StatusOK && !hasKeys {
-		n.Violate(verdict.WrongResult, history.Linearizability, workload.ServedEmptyStore, restart, scan.As("%s → no keys", scan.Text))
+		emptyScan := scan.As("%s → no keys", scan.Text)
+		n.Violate(verdict.WrongResult, history.Linearizability, workload.ServedEmptyStore, restart, emptyScan)
 	}
 }
 
-// checkReturn heals the links. The follower must soon serve a linearizable read, and must then know the same voters as
-// a node that has stayed.
-func (n *Nemesis) checkReturn(follower, stayed int) {
+// checkReturn heals the links. The follower must soon serve a linearizable read. It must then know the same voters as
+// witness, a node that was not away.
+func (n *Nemesis) checkReturn(follower, witness int) {
 	name := history.NodeName(follower)
 	n.healLinks()
 	healed := n.Event("nemesis", "%s can reach all other nodes again", name)
@@ -95,8 +100,9 @@ func (n *Nemesis) checkReturn(follower, stayed int) {
 		return read.Outcome == history.Succeeded
 	})
 	if !hasServed {
-		return
+		return // Await has reported the violation, or the run is over.
 	}
+
 	n.Checked(history.Failover, 1)
 	took := read.Return - healed.Return
 	bound := returnBound(n.World)
@@ -105,34 +111,33 @@ func (n *Nemesis) checkReturn(follower, stayed int) {
 			name, took.Round(time.Millisecond), bound.Round(time.Millisecond))
 		n.Violate(verdict.Slower, history.Failover, summary, healed, read.Op)
 	}
+
 	known := voterIDs(n.status(follower))
-	current := voterIDs(n.status(stayed))
+	current := voterIDs(n.status(witness))
 	bothResponded := len(known) > 0 && len(current) > 0
 	if bothResponded && !slices.Equal(known, current) {
-		listed := n.Event("operator", "%s lists the voters %v, and %s lists %v", name, known, history.NodeName(stayed), current)
-		n.Violate(verdict.WrongResult, history.Membership, "a node that had caught up did not know the current members", healed, read.Op, listed)
+		summary := "a node that had caught up did not know the current members"
+		listed := n.Event("operator", "%s lists the voters %v, and %s lists %v",
+			name, known, history.NodeName(witness), current)
+		n.Violate(verdict.WrongResult, history.Membership, summary, healed, read.Op, listed)
 	}
 }
 
-// reconnectTime allows for a dial that times out, and for the longest backoff.
-const reconnectTime = 2*time.Second + 1250*time.Millisecond
+// After a link is healed, a node may have to wait for a dial to time out, and then for its backoff before the next dial.
+const (
+	dialTimeout    = 2 * time.Second
+	longestBackoff = 1250 * time.Millisecond
+	reconnectTime  = dialTimeout + longestBackoff
+)
 
 // returnBound is how long a follower may need to serve again, once it can reach a leader.
 func returnBound(w cluster.World) time.Duration {
 	const (
-		polls = time.Second // for heartbeats, interrupts and the reader's pauses
-		steps = 40          // The leader's window must open, and the follower must install a snapshot.
+		// slack allows for the wait for a heartbeat, for interrupted goroutines, and for the pauses between reads.
+		slack = time.Second
+		// In this many steps, the leader's flow-control window must grow, and the follower must install a snapshot.
+		catchUpSteps = 40
 	)
-	return reconnectTime + polls + steps*(cluster.LongestRoundTrip(w.Delay)+w.LongestFsync())
-}
-
-// voterIDs returns the sorted IDs of the voters that a node knows.
-func voterIDs(st api.StatusReply) (ids []string) {
-	for _, m := range st.Members {
-		if m.Role == "voter" {
-			ids = append(ids, m.ID)
-		}
-	}
-	slices.Sort(ids)
-	return ids
+	step := cluster.LongestRoundTrip(w.Delay) + w.LongestFsync()
+	return reconnectTime + slack + catchUpSteps*step
 }

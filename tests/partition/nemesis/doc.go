@@ -1,19 +1,66 @@
-// Package nemesis injects faults into a run, and heals them. Both backends can have the faults of [CommonFaults]. The
-// virtual backend also has storms, which are random and overlapping faults, and drills, which are scripted faults. A
-// drill may check a guarantee that needs a particular situation. Begin with nemesis.go and faults.go.
+// Package nemesis injects faults into a run of the partition suite, and heals them. The name comes from Jepsen. Begin
+// with faults.go and inject.go.
 //
-// In virtual time, the nemesis combines each fault with a load, with a further fault at a chosen moment, and with
-// stateful firewalls. A new fault gets all three without further code.
+// Both backends can inject the faults of [CommonFaults]. The virtual backend also has storms and drills. There, the
+// nemesis combines each fault with a load, with a further fault at a chosen moment, and with stateful firewalls. A new
+// fault gets all three without further code.
 //
-// To add a fault:
+// # Terms
 //
-//  1. Write a function that gets the [Nemesis] and the nodes in random order, with the victim first. Make a node down, paused
-//     or hung with n.set, and cut links with n.partition. The checkers then know whether a healthy majority exists.
-//     n.hold lets time pass. The nemesis holds the last state too, and then heals all nodes and links.
+//   - A drill is a scripted fault. It creates a situation that random faults rarely reach, and may check a promise that
+//     needs this situation. The workloads keep running during a drill.
+//   - A storm is a random series of faults and repairs, which overlap.
+//   - A moment is the instant at which a node begins a delicate activity, such as an election.
+//   - The victim is the node that a fault targets. Each fault gets an order: all nodes, shuffled, with the victim first.
+//   - To hold a fault is to leave it in place for a while.
+//   - A burst is a large number of concurrent requests, which fills one of dbdb's limits.
+//   - A position is an index that was committed before the first attempt of a write with an idempotency key.
+//
+// Package cluster defines a world, the configuration that a seed draws. Package partition defines a part, a piece of a
+// run that shrinking can leave out.
+//
+// # Files
+//
+// These files run the faults:
+//
+//	nemesis.go       the type Nemesis, and the start of the cluster
+//	inject.go        the life of a fault: injection, hold, healing and recovery
+//	health.go        the state of the nodes and links, and whether a healthy majority exists
+//	operator.go      the requests with which the nemesis inspects and steers the cluster
+//	loads.go         the load that accompanies a fault
+//	moments.go       further faults at chosen moments
+//	compaction.go    writes that make the nodes compact their logs
+//
+// These files define the faults:
+//
+//	faults.go        the list of the faults for both backends
+//	drills.go        the list of the faults for the virtual backend
+//	partitions.go    the ways to cut links
+//	firewalls.go     stateful and lasting firewalls
+//	storm.go         storms
+//	members.go       the removal and replacement of members
+//	situations.go    drills that leave all checks to the workloads
+//	failover.go      drills for the failure of a leader, and for a slow link
+//	absence.go       drills for a follower that returns after a long time
+//	mistakes.go      drills for an operator's mistakes
+//	upgrades.go      drills for a rise of the cluster's version
+//	clientdrills.go  drills for a Go client whose addresses lead to the wrong node
+//	lockdrills.go    drills for the Go client's locks
+//	timed.go         drills for latency
+//	overload.go      the drill that sends a burst, and judges the responses
+//	bursts.go        the bursts for overload.go
+//	capacity.go      drills for limits that clients must not notice
+//
+// # Adding a fault
+//
+//  1. Write a function that gets the [Nemesis] and the order of the nodes. Make a node down, paused or hung with n.set,
+//     and cut links with n.partition. The checkers then know whether a healthy majority exists. Let time pass with
+//     n.hold. After the function returns, the nemesis holds the last state, and then heals all nodes and links.
 //     restartInPartition in faults.go is a short example.
 //  2. List it in [CommonFaults] or [VirtualFaults], as in {"stutter of %s", leaderNode, stutter}. The %s stands for the
-//     victim, and the second field says which node that is. A drill that is slow to simulate belongs in [FeaturedDrills].
-//  3. Run it alone, with a part of its name: make partition FLAGS='-backend virtual -seeds 10 -faults NAME'
+//     victim, and the second field says which node the victim is. A drill that is slow to simulate belongs in
+//     [FeaturedDrills].
+//  3. Run it alone, with a piece of its name: make partition FLAGS='-backend virtual -seeds 10 -faults NAME'
 //
 // Draw random choices from n.rand, so that a seed repeats them.
 package nemesis

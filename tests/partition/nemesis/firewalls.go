@@ -1,5 +1,8 @@
 package nemesis
 
+// This file tests how the cluster copes with firewalls. Unlike a partition, a firewall only keeps one node from
+// connecting to another. Connections in the opposite direction still work.
+
 import (
 	"fmt"
 	"time"
@@ -9,15 +12,71 @@ import (
 	"dbdb/tests/verdict"
 )
 
-// This file makes some firewalls stateful, and keeps firewalls for long enough to see whether the elections end.
+// blockForLong is a drill (a scripted fault). It checks the guarantee "failover": a firewall does not cause one election
+// after another. Each election restarts all TTLs, so keys would never expire in such a cluster.
+//
+// It puts firewalls around the leader, which is the first node of the order. Half of the time, another node fails too.
+// Nothing changes after that.
+//
+// It expects the elections to end.
+func blockForLong(n *Nemesis, order []int) {
+	if n.oneIn(2) {
+		follower := order[1]
+		hung, down, paused := nodeState{hung: true}, nodeState{down: true}, nodeState{paused: true}
+		failure := cluster.OneOf(n.rand, hung, hung, hung, hung, down, paused) // A repeated choice is more likely.
+		n.set(follower, failure)
+	}
+	firewalls := cluster.OneOf[pattern](n.rand, blockVictim, blockVictim, blockAtRandom)
+	n.partition(firewalls, order)
+	if n.load == noLoad {
+		// The nodes must first cope without requests. But only requests can show whether they have coped.
+		n.Sleep(n.World.ProgressBound())
+		n.setLoad(usualLoad)
+	}
+	n.checkElectionsEnd()
+}
 
-// prepareFirewalls is called before the links change. Half of the time, the new firewalls spare some of the
-// connections that are already open.
+// checkElectionsEnd waits for a quiet period without an election. If an election still begins after the time that the
+// cluster may take to recover, it reports a violation, unless that election is excused.
+func (n *Nemesis) checkElectionsEnd() {
+	quietPeriod := n.World.ProgressBound() + 2*time.Second // This is longer than a node's status may be wrong.
+	limit := n.World.RecoveryBound()
+	unchanged := n.Event("nemesis", "the faults stay unchanged from now on")
+	begin := unchanged.Return
+	n.Checked(history.Failover, 1)
+	for n.Ctx.Err() == nil {
+		quietSince := max(time.Duration(n.lastElection.Load()), begin)
+		if n.Now()-quietSince >= quietPeriod {
+			return
+		}
+		if quietSince-begin <= limit {
+			n.Sleep(100 * time.Millisecond)
+			continue
+		}
+
+		// An election has begun after the limit, and there are two excuses for it. A leader that cannot commit steps
+		// down, and may win again. DESIGN.md also lets a leader step down while it waits for a follower whose very slow
+		// disk needs several fsyncs for a snapshot.
+		canCommit := n.hasHealthyMajority() || n.CommittedSince(quietSince-quietPeriod)
+		awaitsSnapshot := n.World.HasSlowestDisks() && time.Duration(n.lastSnapshot.Load()) >= begin
+		if canCommit && !awaitsSnapshot {
+			summary := fmt.Sprintf("the elections did not end, although the faults had not changed for %v", limit)
+			election := n.Event("nemesis", "a node begins another election")
+			n.Violate(verdict.NoProgress, history.Failover, summary, unchanged, election)
+		}
+		return
+	}
+}
+
+// prepareFirewalls must be called before new links take effect. It tells the checkers which nodes are about to be
+// blocked. On the virtual backend, it makes the firewalls stateful half of the time. Stateful firewalls let some of the
+// connections that are already open continue.
 func (n *Nemesis) prepareFirewalls(links cluster.Links) {
+	const noFirewall = 0
 	hasFirewall := false
 	for from := range links {
 		for to, link := range links[from] {
-			if link.Firewall != 0 {
+			if link.Firewall != noFirewall {
 				n.NoteFirewall(to)
 				hasFirewall = true
 			}
@@ -26,52 +85,12 @@ func (n *Nemesis) prepareFirewalls(links cluster.Links) {
 	if !hasFirewall || !n.IsVirtual() {
 		return
 	}
-	isStateful := n.rand.IntN(2) == 0
+	isStateful := n.oneIn(2)
 	if isStateful {
-		n.note(0, "the firewalls spare about half of the open connections")
+		n.noteForCluster("the firewalls spare about half of the open connections")
 	}
+	// Stateless firewalls need this loop too, to forget the connections that earlier firewalls have spared.
 	for _, node := range n.Virtual.Nodes {
-		node.SpareConnections(func() bool { return isStateful && n.rand.IntN(2) == 0 })
-	}
-}
-
-// blockForLong puts firewalls around the leader, and half of the time another node fails too. Nothing changes after that.
-func blockForLong(n *Nemesis, order []int) {
-	hung := nodeState{hung: true}
-	if n.rand.IntN(2) == 0 {
-		n.set(order[1], cluster.OneOf(n.rand, hung, hung, hung, hung, nodeState{down: true}, nodeState{paused: true}))
-	}
-	n.partition(cluster.OneOf(n.rand, blockVictim, blockVictim, blockAtRandom), order)
-	if n.load == noLoad { // The nodes must first cope without requests, but only requests show whether they have.
-		n.Sleep(n.World.ProgressBound())
-		n.setLoad(usualLoad)
-	}
-	n.awaitEndOfElections()
-}
-
-// awaitEndOfElections waits until no election has begun for longer than a node's status may be wrong. Each election
-// restarts all TTLs, so a cluster that serves must not hold one after another.
-func (n *Nemesis) awaitEndOfElections() {
-	quiet := n.World.ProgressBound() + 2*time.Second
-	limit := n.World.RecoveryBound()
-	began := n.Event("nemesis", "the faults stay unchanged from now on")
-	n.Checked(history.Failover, 1)
-	for ; n.Ctx.Err() == nil; n.Sleep(100 * time.Millisecond) {
-		latest := max(time.Duration(n.lastElection.Load()), began.Return)
-		if n.Now()-latest >= quiet {
-			return
-		}
-		if latest-began.Return <= limit {
-			continue
-		}
-		// A leader that cannot commit steps down, and may win again. DESIGN.md also lets it step down while it waits
-		// for a follower whose slow disk needs several fsyncs for a snapshot.
-		serves := n.hasHealthyMajority() || n.CommittedSince(latest-quiet)
-		awaitsSnapshot := n.World.HasSlowestDisks() && time.Duration(n.lastSnapshot.Load()) >= began.Return
-		if serves && !awaitsSnapshot {
-			summary := fmt.Sprintf("the elections did not end, although the faults had not changed for %v", limit)
-			n.Violate(verdict.NoProgress, history.Failover, summary, began, n.Event("nemesis", "a node begins another election"))
-		}
-		return
+		node.SpareConnections(func() bool { return isStateful && n.oneIn(2) })
 	}
 }

@@ -1,5 +1,8 @@
 package nemesis
 
+// This file varies the load from one fault to the next. Some bugs show only if nobody writes, and others only if the
+// leader is never idle.
+
 import (
 	"context"
 	"fmt"
@@ -7,43 +10,40 @@ import (
 	"net/http"
 	"time"
 
+	"dbdb/tests/partition/cluster"
 	"dbdb/tests/partition/run"
 )
 
-// This file varies the load from one fault to the next. Some bugs show only if nobody writes, and others only if the
-// leader is never idle.
-
+// load says which clients use the cluster.
 type load int
 
 const (
-	usualLoad load = iota // the workloads
-	noLoad
-	saturatingLoad // the workloads, and so many further writes that the leader always has entries in flight
+	usualLoad      load = iota // The workloads run.
+	noLoad                     // The workloads are paused.
+	saturatingLoad             // The workloads run, and further writers ensure that entries are always in flight.
 )
 
-// commitTime is roughly how long the leader takes for one write.
-func (n *Nemesis) commitTime() time.Duration { return 2*n.World.Delay + n.World.Fsync }
-
-// drawLoad returns the load for a fault.
-func (n *Nemesis) drawLoad() load {
-	// To saturate a faster leader, the suite would have to simulate thousands of writes per second.
-	isCheapToSaturate := n.commitTime() >= 4*time.Millisecond
-	choice := n.rand.IntN(6)
-	switch {
-	case choice == 0:
-		return noLoad
-	case choice <= 2 && isCheapToSaturate:
-		return saturatingLoad
-	}
-	return usualLoad
+func (l load) String() string {
+	return [...]string{usualLoad: "usual", noLoad: "none", saturatingLoad: "saturating"}[l]
 }
 
-// setLoad changes the load. A drill that measures or counts requests sets the usual load for itself.
+// drawLoad draws the load for a fault.
+func (n *Nemesis) drawLoad() load {
+	drawn := cluster.OneOf(n.rand, noLoad, saturatingLoad, saturatingLoad, usualLoad, usualLoad, usualLoad)
+	// To saturate a faster leader, the suite would have to simulate thousands of writes per second.
+	isCheapToSaturate := n.commitTime() >= 4*time.Millisecond
+	if drawn == saturatingLoad && !isCheapToSaturate {
+		return usualLoad
+	}
+	return drawn
+}
+
+// setLoad changes the load. A fault that measures or counts requests calls it to replace the drawn load by usualLoad.
 func (n *Nemesis) setLoad(l load) {
 	if l == n.load {
 		return
 	}
-	n.note(0, "the cluster's load is "+[]string{"usual", "none", "saturating"}[l])
+	n.noteForCluster("the cluster's load is " + l.String())
 	if n.load == saturatingLoad {
 		n.stopSaturating()
 	}
@@ -54,20 +54,25 @@ func (n *Nemesis) setLoad(l load) {
 	}
 }
 
-// saturate starts writers at the leader, which run until stopSaturating is called. Each waits for its response, so
-// that they build up no backlog.
+// saturate starts writers at the leader, which run until n.stopSaturating is called. Each writer waits for its
+// response, so the writers build up no backlog.
 func (n *Nemesis) saturate() {
 	const writers = 3
 	ctx, stop := context.WithCancel(n.Ctx)
 	n.stopSaturating = stop
 	for k := range writers {
-		c := n.NewHTTPClient("", "busy writer", 0, run.NodeTimeout)
+		c := n.NewHTTPClient(noGuarantee, "busy writer", firstNode, run.NodeTimeout)
+		path := fmt.Sprint("/v1/kv/busy/", k)
 		go func() {
 			for ctx.Err() == nil {
-				n.Sleep(rand.N(n.commitTime() / 4)) // In step, the writers would leave the leader idle together.
+				// Without a random pause, the writers would fall into step, and leave the leader idle between batches.
+				n.Sleep(rand.N(n.commitTime() / 4))
 				c.Node = n.LastLeader()
-				c.Send(http.MethodPut, fmt.Sprint("/v1/kv/busy/", k), "")
+				c.Send(http.MethodPut, path, "")
 			}
 		}()
 	}
 }
+
+// commitTime is roughly how long the leader takes for one write: a round trip and an fsync.
+func (n *Nemesis) commitTime() time.Duration { return 2*n.World.Delay + n.World.Fsync }

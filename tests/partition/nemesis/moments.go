@@ -1,5 +1,8 @@
 package nemesis
 
+// This file aims faults at instants that a random time would almost never hit: while a node is in the middle of a
+// delicate activity, and just before or after one of its timeouts. Only the virtual backend is that exact.
+
 import (
 	"fmt"
 	"slices"
@@ -10,16 +13,13 @@ import (
 	"dbdb/tests/partition/history"
 )
 
-// This file aims faults at the moments that a random time would almost never hit: while a node is in the middle of
-// something, and just before or after one of its timeouts. Only the virtual backend is that exact.
-
-// moment is a rule that a node has just followed.
+// moment is the instant at which a node has followed a rule of Raft that begins one of the activities.
 type moment struct {
 	node int
 	rule raft.Rule
 }
 
-// activities says what a node is doing after each rule at which a fault may strike.
+// activities has the rules at which a fault may strike. It says what a node is doing after each rule.
 var activities = map[raft.Rule]string{
 	raft.RuleSnapshotChunk: "receives a snapshot",
 	raft.RuleNewLeader:     "begins to catch up",
@@ -27,43 +27,48 @@ var activities = map[raft.Rule]string{
 	raft.RuleWonElection:   "takes over",
 }
 
-// observeRules must be called before the nodes start.
+// observeRules makes the nodes report their moments to the nemesis. It must be called before the nodes start.
 func (n *Nemesis) observeRules() {
 	n.moments = make(chan moment)
-	for node, v := range n.Virtual.Nodes {
-		v.OnRule = func(rule raft.Rule) {
-			if rule == raft.RuleSnapshotSent {
-				n.lastSnapshot.Store(int64(n.Now()))
-			}
-			if activities[rule] == "" {
-				return
-			}
-			if rule == raft.RuleCampaign {
-				n.lastElection.Store(int64(n.Now()))
-			}
-			select {
-			case n.moments <- moment{node, rule}:
-			default: // The nemesis is not waiting for a moment.
-			}
-		}
+	for node, virtualNode := range n.Virtual.Nodes {
+		virtualNode.OnRule = func(rule raft.Rule) { n.onRule(node, rule) }
 	}
 }
 
-// strikeWithin lets time pass. If a node meanwhile begins one of some random activities, strikeWithin hits that node
-// with a brief fault, and returns early.
-func (n *Nemesis) strikeWithin(d time.Duration) {
-	var targets []raft.Rule
-	if n.rand.IntN(4) != 0 { // Snapshots are rare, so the nemesis seldom lets one pass.
-		targets = append(targets, raft.RuleSnapshotChunk)
+// onRule runs on a node's own goroutine whenever the node follows a rule, so it must never block.
+func (n *Nemesis) onRule(node int, rule raft.Rule) {
+	switch rule {
+	case raft.RuleSnapshotSent:
+		n.lastSnapshot.Store(int64(n.Now()))
+	case raft.RuleCampaign:
+		n.lastElection.Store(int64(n.Now()))
 	}
-	if n.rand.IntN(3) == 0 {
-		targets = append(targets, cluster.OneOf(n.rand, raft.RuleNewLeader, raft.RuleCampaign, raft.RuleWonElection))
+	if activities[rule] == "" {
+		return
+	}
+	select {
+	case n.moments <- moment{node, rule}:
+	default: // The nemesis is not waiting for a moment.
+	}
+}
+
+// strikeWithin waits for the duration, and watches for a random choice of activities. If a healthy node begins one of
+// them, strikeWithin hits that node with a brief fault, and returns once that fault is over. Real processes report no
+// moments, so there it only waits.
+func (n *Nemesis) strikeWithin(d time.Duration) {
+	var watched []raft.Rule
+	ignoresSnapshots := n.oneIn(4) // Snapshots are rare, so the nemesis seldom ignores them.
+	if !ignoresSnapshots {
+		watched = append(watched, raft.RuleSnapshotChunk)
+	}
+	if n.oneIn(3) {
+		watched = append(watched, cluster.OneOf(n.rand, raft.RuleNewLeader, raft.RuleCampaign, raft.RuleWonElection))
 	}
 	timeout := time.After(d)
 	for {
 		select {
 		case m := <-n.moments:
-			if slices.Contains(targets, m.rule) && n.states[m.node] == (nodeState{}) {
+			if slices.Contains(watched, m.rule) && n.states[m.node] == healthy {
 				n.strike(m)
 				return
 			}
@@ -75,20 +80,24 @@ func (n *Nemesis) strikeWithin(d time.Duration) {
 	}
 }
 
-// strike restarts a node or cuts it off, a few messages after a moment. All other faults stay as they are.
+// strike restarts or isolates a node, up to four round trips after its moment. All other faults stay as they are.
 func (n *Nemesis) strike(m moment) {
+	const restart, isolation = "restart", "isolation"
 	n.Sleep(n.upTo(4 * cluster.LongestRoundTrip(n.World.Delay)))
 	begin := n.Now()
 	duration := cluster.OneOf(n.rand, time.Millisecond, n.upTo(100*time.Millisecond), n.nearATimeout(m.node))
-	fault := cluster.OneOf(n.rand, "restart", "restart", "isolation")
+	fault := cluster.OneOf(n.rand, restart, restart, isolation)
 	name := fmt.Sprintf("%s of %s while it %s", fault, history.NodeName(m.node), activities[m.rule])
+
+	// The strike may interrupt a recovery, so the checkers' time limits restart when it begins and when it ends.
 	n.note(m.node, "begin of: "+name)
 	n.RestartTimeLimits()
-	if fault == "restart" {
+	switch fault {
+	case restart:
 		n.set(m.node, nodeState{down: true})
 		n.Sleep(duration)
-		n.set(m.node, nodeState{})
-	} else {
+		n.set(m.node, healthy)
+	case isolation:
 		n.isolateBriefly(m.node, duration)
 	}
 	n.RestartTimeLimits()
@@ -96,22 +105,23 @@ func (n *Nemesis) strike(m moment) {
 	n.AddFault(name, []int{m.node}, begin)
 }
 
-// isolateBriefly cuts off a node, and then restores the links as they were.
+// isolateBriefly cuts off a node in addition to the links that are already cut. It then restores the earlier links.
 func (n *Nemesis) isolateBriefly(node int, duration time.Duration) {
 	before := n.links
 	links := cluster.NewLinks(n.Size)
-	for other := range n.Size {
-		copy(links[other], before[other])
+	for from := range n.Size {
+		copy(links[from], before[from])
 	}
-	for other := range n.Size {
-		links.Separate([]int{node}, []int{other})
+	for peer := range n.Size {
+		links.Separate([]int{node}, []int{peer})
 	}
 	n.setLinks(links)
 	n.Sleep(duration)
 	n.setLinks(before)
 }
 
-// nearATimeout returns a duration within 15% of one of a node's timeouts. DESIGN.md and kvstore/DESIGN.md list them.
+// nearATimeout draws a duration within 15% of one of a node's timeouts, which DESIGN.md and kvstore/DESIGN.md list. A
+// fault of that duration ends just before or just after the node reacts to it.
 func (n *Nemesis) nearATimeout(node int) time.Duration {
 	const ms = time.Millisecond
 	election := n.World.ElectionTimeout(node)
@@ -119,9 +129,9 @@ func (n *Nemesis) nearATimeout(node int) time.Duration {
 		election,        // the shortest wait for a leader
 		election+200*ms, // the longest wait for a leader
 		election+800*ms, // the leader's wait for a quorum
-		1000*ms,         // a heartbeat, and the shortest TTL
-		2000*ms,         // a dial, a transfer, a hung disk, and a request without a leader
-		5000*ms,         // a write, a vote, and a stalled commit
+		1000*ms,         // the timeout of a heartbeat, and the shortest TTL
+		2000*ms,         // the timeout of a dial, a leadership transfer, a hung disk, or a request without a leader
+		5000*ms,         // the timeout of a write, a vote, or a stalled commit
 	)
 	return timeout*85/100 + n.upTo(timeout*30/100)
 }

@@ -1,5 +1,7 @@
 package nemesis
 
+// This file has the patterns in which the nemesis cuts the links between nodes.
+
 import (
 	"math/rand/v2"
 
@@ -7,52 +9,83 @@ import (
 	"dbdb/tests/simnet"
 )
 
-func isolate(l cluster.Links, s []int, _ *rand.Rand) { l.Separate(s[:1], s[1:]) }
+// pattern adds faults to links that have none. It gets all nodes in random order. The first node is the victim, around
+// which the pattern is arranged.
+type pattern func(l cluster.Links, order []int, r *rand.Rand)
 
-// partitions are the ways to cut links. Each gets the nodes in random order, with the victim first.
+// partitions names the patterns that are faults of their own. In a name, %s stands for the victim.
 var partitions = []struct {
 	name string
-	draw func(l cluster.Links, order []int, r *rand.Rand)
+	cut  pattern
 }{
 	{"partition: %s is isolated", isolate},
-	{"one-way partition: %s receives nothing", func(l cluster.Links, s []int, _ *rand.Rand) { l.Cut(s[1:], s[:1]) }},
-	{"one-way partition: %s sends nothing", func(l cluster.Links, s []int, _ *rand.Rand) { l.Cut(s[:1], s[1:]) }},
-	{"partition: %s is in the minority", func(l cluster.Links, s []int, _ *rand.Rand) { l.Separate(s[:len(s)/2], s[len(s)/2:]) }},
-	{"partial partition: %s bridges two halves", func(l cluster.Links, s []int, _ *rand.Rand) { l.Separate(s[1:1+len(s)/2], s[1+len(s)/2:]) }},
-	{"partial partition: %s is in a ring", func(l cluster.Links, s []int, _ *rand.Rand) { // with only three nodes, this isolates each node
-		for k := range s {
-			l.Separate(s[k:k+1], s[(k+2)%len(s):][:1])
-		}
-	}},
-	{"random one-way cuts, around %s", func(l cluster.Links, s []int, r *rand.Rand) { degrade(l, s, 100, r) }},
-	{"random lossy links, around %s", func(l cluster.Links, s []int, r *rand.Rand) { degrade(l, s, 2+r.IntN(20), r) }},
+	{"one-way partition: %s receives nothing", cutIncoming},
+	{"one-way partition: %s sends nothing", cutOutgoing},
+	{"partition: %s is in the minority", splitInHalves},
+	{"partial partition: %s bridges two halves", bridgeHalves},
+	{"partial partition: %s is in a ring", formRing},
+	{"random one-way cuts, around %s", cutAtRandom},
+	{"random lossy links, around %s", loseAtRandom},
 	{"firewall: no node can connect to %s", blockVictim},
 }
 
-func drawFirewall(r *rand.Rand) simnet.Firewall { return cluster.OneOf(r, simnet.Drop, simnet.Reject) }
-
-func blockVictim(l cluster.Links, order []int, r *rand.Rand) {
-	l.Block(order[1:], order[0], drawFirewall(r))
+// partitionAtRandom cuts the links in the pattern of one of the partitions.
+func (n *Nemesis) partitionAtRandom(order []int) {
+	drawn := cluster.OneOf(n.rand, partitions...)
+	n.partition(drawn.cut, order)
 }
 
-// blockAtRandom blocks about two thirds of the connections to the victim, and a sixth of the other connections.
-func blockAtRandom(l cluster.Links, order []int, r *rand.Rand) {
-	for from := range l {
-		for to := range l {
-			sixths := 1
-			if to == order[0] {
-				sixths = 4
-			}
-			if r.IntN(6) < sixths {
-				l.Block([]int{from}, to, drawFirewall(r))
-			}
-		}
+func isolate(l cluster.Links, order []int, _ *rand.Rand) {
+	victim, others := order[:1], order[1:]
+	l.Separate(victim, others)
+}
+
+func cutIncoming(l cluster.Links, order []int, _ *rand.Rand) {
+	victim, others := order[:1], order[1:]
+	l.Cut(others, victim)
+}
+
+func cutOutgoing(l cluster.Links, order []int, _ *rand.Rand) {
+	victim, others := order[:1], order[1:]
+	l.Cut(victim, others)
+}
+
+// splitInHalves separates two halves of the nodes. The victim's half is never a majority.
+func splitInHalves(l cluster.Links, order []int, _ *rand.Rand) {
+	half := len(order) / 2
+	l.Separate(order[:half], order[half:])
+}
+
+// bridgeHalves separates two halves of the other nodes. The victim still reaches both halves.
+func bridgeHalves(l cluster.Links, order []int, _ *rand.Rand) {
+	others := order[1:]
+	half := len(order) / 2
+	l.Separate(others[:half], others[half:])
+}
+
+// formRing separates each node from the node two places further on. Of four or five nodes, each then reaches only its
+// two neighbors. Of three nodes, each is isolated.
+func formRing(l cluster.Links, order []int, _ *rand.Rand) {
+	for k, node := range order {
+		nextButOne := order[(k+2)%len(order)]
+		l.Separate([]int{node}, []int{nextButOne})
 	}
 }
 
-// degrade adds packet loss to one of the victim's links, and to about a third of all other links.
-func degrade(l cluster.Links, order []int, percent int, r *rand.Rand) {
-	l[order[0]][order[1]].Loss = percent
+func cutAtRandom(l cluster.Links, order []int, r *rand.Rand) {
+	const lossPercent = 100
+	addLoss(l, order, lossPercent, r)
+}
+
+func loseAtRandom(l cluster.Links, order []int, r *rand.Rand) {
+	lossPercent := 2 + r.IntN(20)
+	addLoss(l, order, lossPercent, r)
+}
+
+// addLoss adds one-way packet loss to one of the victim's links, and to about a third of all other links.
+func addLoss(l cluster.Links, order []int, percent int, r *rand.Rand) {
+	victim, peer := order[0], order[1]
+	l[victim][peer].Loss = percent
 	for from := range l {
 		for to := range l {
 			if from != to && r.IntN(3) == 0 {
@@ -61,3 +94,28 @@ func degrade(l cluster.Links, order []int, percent int, r *rand.Rand) {
 		}
 	}
 }
+
+// blockVictim keeps all nodes from connecting to the victim. The victim can still connect to them.
+func blockVictim(l cluster.Links, order []int, r *rand.Rand) {
+	victim, others := order[0], order[1:]
+	l.Block(others, victim, drawFirewall(r))
+}
+
+// blockAtRandom puts firewalls on about two thirds of the links to the victim, and on a sixth of the other links.
+func blockAtRandom(l cluster.Links, order []int, r *rand.Rand) {
+	victim := order[0]
+	for from := range l {
+		for to := range l {
+			chancesInSix := 1
+			if to == victim {
+				chancesInSix = 4
+			}
+			if r.IntN(6) < chancesInSix {
+				l.Block([]int{from}, to, drawFirewall(r))
+			}
+		}
+	}
+}
+
+// drawFirewall chooses between a firewall that silently drops packets, and a firewall that rejects connections.
+func drawFirewall(r *rand.Rand) simnet.Firewall { return cluster.OneOf(r, simnet.Drop, simnet.Reject) }

@@ -1,33 +1,55 @@
 package nemesis
 
+// This file checks the patterns of partitions.go that draw no random numbers.
+
 import (
-	"fmt"
-	"strings"
 	"testing"
 
 	"dbdb/tests/partition/cluster"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
-func TestPartitionsAreWhatTheyAreCalled(t *testing.T) {
-	for k, want := range []string{ // which of five nodes each one does not hear
-		"1234 0 0 0 0",
-		"1234    ",
-		" 0 0 0 0",
-		"234 234 01 01 01",
-		" 34 34 12 12",
-		"23 34 04 01 12",
-	} {
-		l, deafTo := cluster.NewLinks(5), make([]string, 5)
-		partitions[k].draw(l, []int{0, 1, 2, 3, 4}, nil)
-		for from := range l {
-			for to, link := range l[from] {
-				if link.Loss > 0 {
-					deafTo[to] += fmt.Sprint(from)
-				}
+// unheard maps a node to the nodes whose packets it no longer receives. A node that hears all others has no entry.
+type unheard map[int][]int
+
+func TestPatternsCutTheLinksThatTheirNamesPromise(t *testing.T) {
+	order := []int{0, 1, 2, 3, 4} // Node 0 is the victim.
+	tests := []struct {
+		fault string
+		want  unheard
+	}{
+		{"partition: %s is isolated", unheard{0: {1, 2, 3, 4}, 1: {0}, 2: {0}, 3: {0}, 4: {0}}},
+		{"one-way partition: %s receives nothing", unheard{0: {1, 2, 3, 4}}},
+		{"one-way partition: %s sends nothing", unheard{1: {0}, 2: {0}, 3: {0}, 4: {0}}},
+		{"partition: %s is in the minority", unheard{0: {2, 3, 4}, 1: {2, 3, 4}, 2: {0, 1}, 3: {0, 1}, 4: {0, 1}}},
+		{"partial partition: %s bridges two halves", unheard{1: {3, 4}, 2: {3, 4}, 3: {1, 2}, 4: {1, 2}}},
+		{"partial partition: %s is in a ring", unheard{0: {2, 3}, 1: {3, 4}, 2: {0, 4}, 3: {0, 1}, 4: {1, 2}}},
+	}
+	patterns := map[string]pattern{}
+	for _, p := range partitions {
+		patterns[p.name] = p.cut
+	}
+	for _, test := range tests {
+		require.Contains(t, patterns, test.fault)
+		cut := patterns[test.fault]
+		links := cluster.NewLinks(len(order))
+
+		cut(links, order, nil)
+
+		assert.Equal(t, test.want, unheardNodes(links), test.fault)
+	}
+}
+
+func unheardNodes(links cluster.Links) unheard {
+	result := unheard{}
+	for from := range links {
+		for to, link := range links[from] {
+			if link.Loss > 0 {
+				result[to] = append(result[to], from)
 			}
 		}
-		assert.Equal(t, want, strings.Join(deafTo, " "), partitions[k].name)
 	}
+	return result
 }

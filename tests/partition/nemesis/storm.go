@@ -1,5 +1,9 @@
 package nemesis
 
+// This file injects storms. A storm is a random series of faults and repairs, from a millisecond to seconds apart, so
+// that the faults overlap. It checks nothing itself, and leaves that to the workloads. Only the virtual backend is quick
+// enough for storms.
+
 import (
 	"fmt"
 	"net/http"
@@ -11,140 +15,176 @@ import (
 	"dbdb/tests/simdisk"
 )
 
+// storm is a storm in progress.
+type storm struct {
+	*Nemesis
+	removable int // the member that the operator keeps removing, or noNode
+}
+
 // noNode tells a storm to remove no member.
 const noNode = -1
 
-// storm overlaps faults and repairs, from a millisecond to seconds apart. Only the virtual backend is that quick.
-type storm struct {
-	*Nemesis
-	removable int // the member that the operator keeps removing
-}
-
-// stormStep is one fault or repair. Its victim is the first node in the order.
+// stormStep is one fault or repair. It gets all nodes in random order, with its victim first.
 type stormStep func(s storm, order []int)
 
+func stormWithoutRemovals(n *Nemesis, _ []int) { n.storm(noNode) }
+
+// stormWithRemovals is a storm that also removes the victim from the cluster now and then. The victim rejoins whenever
+// it restarts, and must be a voter again in the end.
+func stormWithRemovals(n *Nemesis, order []int) {
+	victim, others := order[0], order[1:]
+	n.set(victim, nodeState{unreliable: true})
+	n.storm(victim)
+	n.healLinks()
+	n.setAll(others, healthy)
+
+	// The victim stays down until no removal is in flight, so that it rejoins for good.
+	n.set(victim, nodeState{unreliable: true, down: true})
+	n.Sleep(run.NodeTimeout + 3*time.Second)
+	n.set(victim, nodeState{unreliable: true})
+	n.awaitRecovery()
+}
+
+// storm takes a random number of random steps. It leaves the last faults in place.
 func (n *Nemesis) storm(removable int) {
 	s := storm{n, removable}
+	// A step that is listed several times is drawn more often.
 	steps := []stormStep{
-		storm.cutLinks, storm.cutLinks, storm.kill, storm.pause, storm.hangDisk, storm.failDisk, storm.stop,
-		storm.resetConnections, storm.transferLeadership, storm.repairLinks, storm.repairNodes, storm.repairNodes, storm.repairNodes,
+		storm.cutLinks, storm.cutLinks,
+		storm.kill, storm.pause, storm.hangDisk, storm.failDisk, storm.stop,
+		storm.resetConnections, storm.requestTransfer,
+		storm.repairLinks, storm.repairNodes, storm.repairNodes, storm.repairNodes,
 	}
 	if removable != noNode {
 		steps = append(steps, storm.removeMember, storm.removeMember, storm.restartMember)
 	}
-	for k := range 5 + n.rand.IntN(20) {
+	stepCount := 5 + n.rand.IntN(20)
+	for k := range stepCount {
+		// Each step has its own generator, so it draws the same numbers if shrinking removes an earlier step.
 		part := fmt.Sprintf("step:%d.%d", n.faultNumber, k+1)
 		n.rand = cluster.PartStream(n.Seed, part)
-		pause := time.Millisecond << n.rand.IntN(12)
+		pause := time.Millisecond << n.rand.IntN(12) // The pause is between 1 ms and about 2 s.
 		order := n.rand.Perm(n.Size)
-		if n.rand.IntN(2) == 0 {
+		if n.oneIn(2) {
 			moveToFront(order, n.LastLeader())
 		}
-		if n.rand.IntN(16) == 0 {
-			pause = n.nearATimeout(order[0])
+		victim := order[0]
+		if n.oneIn(16) {
+			pause = n.nearATimeout(victim)
 		}
 		if n.Ctx.Err() == nil && n.includes(part) {
-			cluster.OneOf(n.rand, steps...)(s, order)
+			step := cluster.OneOf(n.rand, steps...)
+			step(s, order)
 		}
 		n.Sleep(pause)
 	}
 }
 
-// stormWithRemovals also removes a member now and then, which rejoins when it restarts.
-func stormWithRemovals(n *Nemesis, order []int) {
+// --- The steps ---
+
+func (s storm) cutLinks(order []int) { s.partitionAtRandom(order) }
+
+func (s storm) kill(order []int) {
 	victim := order[0]
-	n.set(victim, nodeState{unreliable: true})
-	n.storm(victim)
-	n.healLinks()
-	n.setAll(order[1:], nodeState{})
-	n.set(victim, nodeState{unreliable: true, down: true})
-	n.Sleep(run.NodeTimeout + 3*time.Second) // until no removal is in flight
-	n.set(victim, nodeState{unreliable: true})
-	n.awaitRecovery()
+	s.change(victim, nodeState{down: true})
 }
-
-// change sets a node's state. The removable member stays unreliable, because it may have been removed.
-func (s storm) change(node int, to nodeState) {
-	to.unreliable = to.unreliable || node == s.removable
-	s.set(node, to)
-}
-
-func (s storm) isWorking(node int) bool {
-	state := s.states[node]
-	return !state.down && !state.paused && !state.hung
-}
-
-// request sends an operator's request, and does not wait for the response.
-func (s storm) request(node int, method, path string) {
-	s.note(node, "the operator sends "+method+" "+path)
-	operator := s.NewHTTPClient("", "operator", node, 2*time.Second)
-	s.stormRequests.Go(func() { operator.Send(method, path, "") })
-}
-
-func (s storm) cutLinks(order []int) { s.partition(cluster.OneOf(s.rand, partitions...).draw, order) }
-
-func (s storm) repairLinks([]int) { s.healLinks() }
-
-func (s storm) kill(order []int) { s.change(order[0], nodeState{down: true}) }
 
 func (s storm) pause(order []int) {
-	state := s.states[order[0]]
+	victim := order[0]
+	state := s.states[victim]
 	if !state.down {
 		state.paused = true
-		s.change(order[0], state)
+		s.change(victim, state)
 	}
 }
 
 func (s storm) hangDisk(order []int) {
-	state := s.states[order[0]]
+	victim := order[0]
+	state := s.states[victim]
 	if !state.down {
 		state.hung = true
-		s.change(order[0], state)
+		s.change(victim, state)
 	}
 }
 
-// failDisk fails one of the node's next disk operations. The node may or may not exit, so failDisk then kills it.
+// failDisk fails one of the victim's next disk operations. The victim may or may not exit because of that, so failDisk
+// then kills it, which leaves it in a known state.
 func (s storm) failDisk(order []int) {
-	node := order[0]
-	if !s.isWorking(node) {
+	victim := order[0]
+	if !s.isWorking(victim) {
 		return
 	}
 	op := cluster.OneOf(s.rand, simdisk.OpWrite, simdisk.OpAllocate, simdisk.OpSync)
-	s.change(node, nodeState{unreliable: true})
-	s.Virtual.Nodes[node].Disk.FailLater(op, s.rand.IntN(3), cluster.ErrInjected)
-	s.note(node, "the disk will fail an operation: "+op.String())
+	s.change(victim, nodeState{unreliable: true})
+	successesFirst := s.rand.IntN(3)
+	s.Virtual.Nodes[victim].Disk.FailLater(op, successesFirst, cluster.ErrInjected)
+	s.note(victim, "the disk will fail an operation: "+op.String())
 	s.Sleep(200 * time.Millisecond)
-	s.change(node, nodeState{down: true})
+	s.change(victim, nodeState{down: true})
 }
 
 func (s storm) stop(order []int) {
-	if s.isWorking(order[0]) {
-		s.stopGracefully(order[0])
+	victim := order[0]
+	if s.isWorking(victim) {
+		s.stopGracefully(victim)
 	}
 }
 
 func (s storm) resetConnections(order []int) {
-	s.Virtual.Nodes[order[0]].ResetConnections(50)
-	s.note(order[0], "half of the connections are reset")
+	const percent = 50
+	victim := order[0]
+	s.Virtual.Nodes[victim].ResetConnections(percent)
+	s.note(victim, "half of the connections are reset")
 }
 
-func (s storm) transferLeadership(order []int) {
-	s.request(order[0], http.MethodPost, "/v1/leader/transfer")
+func (s storm) requestTransfer(order []int) {
+	via := order[0]
+	s.request(via, http.MethodPost, "/v1/leader/transfer")
 }
 
+func (s storm) repairLinks([]int) { s.healLinks() }
+
+// repairNodes repairs the victim, and a random number of further nodes.
 func (s storm) repairNodes(order []int) {
-	for _, node := range order[:1+s.rand.IntN(s.Size)] {
+	count := 1 + s.rand.IntN(s.Size)
+	for _, node := range order[:count] {
 		if !s.isWorking(node) {
-			s.change(node, nodeState{})
+			s.change(node, healthy)
 		}
 	}
 }
 
 func (s storm) removeMember(order []int) {
-	s.request(order[0], http.MethodDelete, "/v1/members/"+history.NodeName(s.removable))
+	via := order[0]
+	s.request(via, http.MethodDelete, "/v1/members/"+history.NodeName(s.removable))
 }
 
+// restartMember restarts the removable member, which makes it rejoin if it has been removed.
 func (s storm) restartMember([]int) {
 	s.change(s.removable, nodeState{down: true})
-	s.change(s.removable, nodeState{})
+	s.change(s.removable, healthy)
+}
+
+// --- Helpers of the steps ---
+
+// change sets a node's state. The removable member always stays unreliable: it may have been removed, so the checkers
+// must not count it towards a majority.
+func (s storm) change(node int, to nodeState) {
+	if node == s.removable {
+		to.unreliable = true
+	}
+	s.set(node, to)
+}
+
+// isWorking reports whether a node runs, and can use its disk.
+func (s storm) isWorking(node int) bool {
+	state := s.states[node]
+	return !state.down && !state.paused && !state.hung
+}
+
+// request sends an operator's request to a node, and does not wait for the response.
+func (s storm) request(node int, method, path string) {
+	s.note(node, "the operator sends "+method+" "+path)
+	operator := s.NewHTTPClient(noGuarantee, "operator", node, operatorTimeout)
+	s.stormRequests.Go(func() { operator.Send(method, path, "") })
 }

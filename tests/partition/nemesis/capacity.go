@@ -1,0 +1,158 @@
+package nemesis
+
+// This file has drills (scripted faults) that exceed an internal capacity of dbdb. Unlike the limits of bursts.go, these
+// capacities must not cause a rejection. Each drill gets the nodes in random order, with its victim first.
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"dbdb/httpapi/client"
+	"dbdb/kvstore"
+	"dbdb/tests/partition/cluster"
+	"dbdb/tests/partition/history"
+	"dbdb/tests/partition/run"
+	"dbdb/tests/partition/workload"
+	"dbdb/tests/simnet"
+	"dbdb/tests/testkit"
+	"dbdb/tests/verdict"
+)
+
+// evictSession checks that a node can still write after the cluster has evicted its session. A session is the record
+// by which the cluster deduplicates a node's writes. Each start of a node needs a new session.
+//
+// The drill cuts the link between one follower and the leader, which keeps that follower idle. It restarts another
+// follower until the new sessions have evicted the idle follower's session.
+//
+// It expects the idle follower's later writes to succeed, and to take effect once.
+func evictSession(n *Nemesis, order []int) {
+	const laterWrites = 20
+	if !n.World.HasSpareNode() {
+		return // The drill needs two followers.
+	}
+	n.awaitFreshConnections()
+	leader := n.leader()
+	followers := slices.DeleteFunc(order, func(node int) bool { return node == leader })
+	idle, restarted := followers[0], followers[1]
+	// The drill borrows the checks of overload.go: with fits set, a write must succeed, and the ledger later verifies
+	// that each write took effect once.
+	b := &burst{Nemesis: n, fits: true, ledger: workload.NewLedger(n.Env, idle)}
+	atIdle, atRestarted := b.clientAt(idle), b.clientAt(restarted)
+	firstWrite := b.ledger.Write(atIdle, "")
+
+	cutLink := func(l cluster.Links, _ []int, _ *rand.Rand) { l.Separate([]int{idle}, []int{leader}) }
+	n.partition(cutLink, followers)
+	var lastWrite run.Response
+	for range kvstore.MaxSessions {
+		n.set(restarted, nodeState{down: true})
+		n.set(restarted, healthy)
+		n.Await("a restarted node commits a write", func() bool {
+			lastWrite = b.ledger.Write(atRestarted, "")
+			return lastWrite.Outcome == history.Succeeded
+		})
+	}
+	// The eviction is certain only if the leader has not changed, because the idle follower could reach any other leader.
+	if firstWrite.Outcome == history.Succeeded && firstWrite.Leadership() == lastWrite.Leadership() {
+		n.Reach(history.Sessions)
+	}
+
+	n.healLinks()
+	n.awaitFreshConnections()
+	if n.awaitRecovery() {
+		testkit.Concurrently(laterWrites, func(int) { b.writeSmallValue(atIdle) })
+	}
+	b.ledger.Audit()
+}
+
+// readInBurst checks that reads stay linearizable when they must wait for their turn.
+//
+// It sends more concurrent reads to a distant node than that node may have requests to the leader, or rounds of
+// heartbeats, in flight. Meanwhile it keeps writing the key at the leader.
+//
+// It expects every read to succeed, and to be no older than any write that returned before the read began.
+func readInBurst(n *Nemesis, order []int) {
+	const (
+		path             = "/v1/kv/counter"
+		requests         = 400
+		requestsPerWrite = 10
+	)
+	distant := order[0]
+	n.awaitFreshConnections()
+	writer := n.NewHTTPClient(history.Linearizability, "counter", n.leader(), run.NodeTimeout)
+	reader := n.NewHTTPClient(history.Linearizability, "burst", distant, run.NodeTimeout)
+	undo := n.slowDown(distant, simnet.Link{Delay: burstDelay})
+	defer undo()
+
+	var latestWrite atomic.Pointer[run.Response] // the acknowledged write with the highest index
+	latestWrite.Store(&run.Response{})
+	testkit.Concurrently(requests, func(k int) {
+		n.Sleep(time.Duration(k) * time.Millisecond)
+		earlierWrite := latestWrite.Load()
+		if k%requestsPerWrite == 0 {
+			write := writer.Send(http.MethodPut, path, "")
+			if keyIndex(write) > keyIndex(*latestWrite.Load()) {
+				latestWrite.Store(&write)
+			}
+			return
+		}
+		read := reader.Send(http.MethodGet, path, "")
+		n.checkReadAfterWrite(read, *earlierWrite)
+	})
+}
+
+// checkReadAfterWrite requires a read to succeed, and to be no older than a write that returned before the read began.
+func (n *Nemesis) checkReadAfterWrite(read, write run.Response) {
+	n.Checked(history.Linearizability, 1)
+	if n.Ctx.Err() != nil {
+		return
+	}
+	withIndex := func(resp run.Response) history.Op { return resp.As("%s → index %d", resp.Text, keyIndex(resp)) }
+	switch {
+	case read.Outcome != history.Succeeded:
+		failed := read.As("%s → %d %s", read.Text, read.Status, read.Code())
+		n.Violate(verdict.NoProgress, history.Overload, "a healthy node failed one of a few hundred reads", failed)
+	case keyIndex(read) < keyIndex(write):
+		summary := "a read is older than a write that returned before its call"
+		n.Violate(verdict.WrongResult, history.Linearizability, summary, withIndex(write), withIndex(read))
+	}
+}
+
+// keyIndex returns the index at which a response's key was last written, or 0 if the response has no such index.
+func keyIndex(resp run.Response) uint64 { return resp.Number("ETag") }
+
+// expireInBurst checks that keys expire even if there are more of them than a leader handles in one step.
+//
+// It writes many keys with the same TTL in one transaction. Half of the time, it then requests a leadership transfer,
+// so that a new leader must adopt all the TTLs.
+//
+// It expects all the keys to disappear.
+func expireInBurst(n *Nemesis, order []int) {
+	const prefix = "expiring/"
+	node, successor := order[0], order[1]
+	end := n.BeginBurst()
+	defer end()
+	c := n.NewClient(node, &run.Link{Patient: true})
+	defer c.Close()
+	keys := 700
+	if n.World.Timed {
+		// Other worlds may have small WAL segments. On a slow disk, so many deletions would then outlast any bound.
+		keys = 5500
+	}
+	var sets []client.Op
+	for k := range keys {
+		sets = append(sets, client.Set(fmt.Sprint(prefix, k), "").WithTTL(time.Second))
+	}
+	_, _ = c.Txn(n.Ctx, sets...) // Whatever the transaction's outcome, no key may stay.
+	if n.oneIn(2) {
+		n.transferLeadership(node, successor)
+	}
+
+	n.Await("many keys with the same TTL expire", func() bool {
+		remaining, _, err := c.Page(n.Ctx, client.PageOptions{Prefix: prefix, Limit: 1})
+		return err == nil && len(remaining) == 0
+	})
+}

@@ -1,0 +1,206 @@
+package nemesis
+
+// This file takes the faults of a run through their life. The nemesis chooses a victim, injects the fault, holds it for
+// a while, heals it, and usually lets the cluster recover before the next fault.
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"dbdb/raft"
+	"dbdb/tests/partition/cluster"
+	"dbdb/tests/partition/history"
+	"dbdb/tests/partition/workload"
+)
+
+// FaultsPerSeed is small, so that a failing run is quick to replay and to read.
+const FaultsPerSeed = 4
+
+// DrawFaults returns the faults of a seed, in random order: one of the featured drills, and a random choice of the
+// others. Either list may be empty, because the flag -faults can exclude all its faults.
+func DrawFaults(seed uint64, featured, others []Fault) []Fault {
+	r := cluster.Stream(seed, cluster.ScheduleStream)
+	var drawn []Fault
+	if len(featured) > 0 {
+		// The featured drills take turns, so that even a short campaign has them all.
+		turn := seed / cluster.WorldsPerRound
+		drawn = append(drawn, featured[turn%uint64(len(featured))])
+	}
+	for len(others) > 0 && len(drawn) < FaultsPerSeed {
+		drawn = append(drawn, cluster.OneOf(r, others...))
+	}
+	r.Shuffle(len(drawn), func(a, b int) { drawn[a], drawn[b] = drawn[b], drawn[a] })
+	return drawn
+}
+
+// InjectAll injects and heals the faults of a seed, one after another.
+func (n *Nemesis) InjectAll(faults []Fault) {
+	for _, f := range faults {
+		n.faultNumber++
+		part := fmt.Sprint("fault:", n.faultNumber)
+		if n.Ctx.Err() == nil && n.includes(part) {
+			// Each fault has its own generator, so it draws the same numbers if shrinking removes an earlier fault.
+			n.rand = cluster.PartStream(n.Seed, part)
+			n.inject(f)
+		} else {
+			// The workloads run in place of the skipped fault, because a bug that needs no fault still needs time.
+			n.setLoad(usualLoad)
+			n.Sleep(3*time.Second + n.World.Steps(3))
+		}
+	}
+	n.setLoad(usualLoad)
+	n.awaitRecovery()
+}
+
+// InjectRounds injects each fault once per round, until the run has lasted for the duration. It injects at least one
+// fault. If everyFault is set, it also completes the first round, however long that takes.
+func (n *Nemesis) InjectRounds(faults []Fault, duration time.Duration, everyFault bool) {
+	const longRun = 2 * time.Minute
+	atLeast := 1
+	if everyFault {
+		atLeast = len(faults)
+	}
+	injected := 0
+	for round := 0; ; round++ {
+		n.longHolds = round > 0 && duration > longRun
+		shuffled := n.rand.Perm(len(faults))
+		for _, k := range shuffled {
+			isDone := injected >= atLeast && n.Now() > duration
+			if isDone || n.Ctx.Err() != nil {
+				n.awaitRecovery()
+				return
+			}
+			n.inject(faults[k])
+			injected++
+		}
+	}
+}
+
+// inject takes one fault through its whole life.
+func (n *Nemesis) inject(f Fault) {
+	order, ok := n.drawOrder(f.target)
+	if !ok {
+		return
+	}
+	victim := order[0]
+	name := fmt.Sprintf(f.Name, history.NodeName(victim))
+	n.affected = nil // A further fault may have struck during the last recovery.
+	begin := n.Now()
+	n.note(victim, "begin of: "+name)
+	if n.IsVirtual() {
+		n.setLoad(n.drawLoad())
+	}
+	f.inject(n, order)
+	n.finishFault(name, order, begin)
+}
+
+// drawOrder returns all nodes in random order, with a victim that suits the target first. It returns false if the
+// target needs a recovered cluster, and the cluster does not recover.
+func (n *Nemesis) drawOrder(t target) (order []int, ok bool) {
+	order = n.rand.Perm(n.Size)
+	prefersLeader := n.oneIn(2)
+	if t != anyNode {
+		n.stormRequests.Wait() // A late leadership transfer could make the chosen follower the leader.
+		if !n.awaitRecovery() {
+			return nil, false
+		}
+	}
+	leader := n.leader()
+	victim, others := order[0], order[1:]
+	switch {
+	case t == leaderNode, t == anyNode && prefersLeader:
+		moveToFront(order, leader)
+	case t == followerNode && victim == leader:
+		moveToFront(order, others[0])
+	}
+	return order, true
+}
+
+// moveToFront swaps a node with the first node of the order.
+func moveToFront(order []int, node int) {
+	k := slices.Index(order, node)
+	order[0], order[k] = order[k], order[0]
+}
+
+// finishFault holds a fault that has been injected, heals it, and usually lets the cluster recover.
+func (n *Nemesis) finishFault(name string, order []int, begin time.Duration) {
+	victim := order[0]
+	endsNearTimeout := n.IsVirtual() && n.oneIn(5)
+	if endsNearTimeout {
+		n.Sleep(n.nearATimeout(victim))
+	} else {
+		n.holdWith(n.strikeWithin)
+		n.perhapsCompact()
+	}
+	n.heal()
+	n.note(victim, "end of: "+name)
+	n.addToReport(name, begin)
+
+	// Often the next fault hits a cluster that is still recovering. But a fault that ended near a timeout has not waited
+	// for a write, so the next fault could hide a stall.
+	skipsRecovery := !endsNearTimeout && n.oneIn(2)
+	if skipsRecovery {
+		return
+	}
+	keepsLoad := !n.IsVirtual() || n.oneIn(4)
+	if keepsLoad {
+		n.holdWith(n.strikeWithin)
+	} else {
+		n.recoverWithoutLoad()
+	}
+}
+
+// recoverWithoutLoad requires every node to catch up without the help of further writes. The cluster must then accept
+// writes again.
+func (n *Nemesis) recoverWithoutLoad() {
+	n.setLoad(noLoad)
+	n.strikeWithin(reconnectTime + n.World.Steps(2))
+	n.Await("all nodes catch up while no client writes", n.haveAllCaughtUp)
+	n.setLoad(usualLoad)
+	n.awaitWriteAfter(n.Now())
+}
+
+// haveAllCaughtUp reports whether every node is ready, and has applied all entries that any node knows to be committed.
+func (n *Nemesis) haveAllCaughtUp() bool {
+	var highestCommitted raft.Index
+	lowestApplied := raft.MaxIndex
+	for node := range n.Size {
+		st := n.status(node)
+		if !st.Ready {
+			return false
+		}
+		highestCommitted = max(highestCommitted, st.CommitIndex)
+		lowestApplied = min(lowestApplied, st.AppliedIndex)
+	}
+	return lowestApplied >= highestCommitted
+}
+
+// hold keeps the current faults for about a second. It also waits until a healthy majority, if there is one, commits a
+// write, so that the next change cannot hide a stall.
+func (n *Nemesis) hold() { n.holdWith(n.Sleep) }
+
+// holdWith is like hold, but calls wait to let the time pass.
+func (n *Nemesis) holdWith(wait func(time.Duration)) {
+	const settleTime = 200 * time.Millisecond // An earlier write may have passed before the faults took effect.
+	begin := n.Now()
+	wait(500*time.Millisecond + n.upTo(time.Second))
+	if n.longHolds && n.oneIn(25) {
+		n.Sleep(workload.WatchBound + time.Second) // A stale watch or status becomes a violation only this late.
+	}
+	n.awaitWriteAfter(begin + settleTime)
+	if n.IsEnding() {
+		<-n.Ctx.Done() // After a violation, the faults stay as they are until the run ends.
+	}
+}
+
+// awaitWriteAfter waits until the cluster has committed a write that began after the given time. It returns at once if
+// there is no healthy majority, or no load. If no write commits, the checker of progress ends the run, and so this wait.
+func (n *Nemesis) awaitWriteAfter(at time.Duration) {
+	for n.hasHealthyMajority() && n.load != noLoad {
+		if n.CommittedSince(at) || n.Ctx.Err() != nil {
+			return
+		}
+		n.Sleep(10 * time.Millisecond)
+	}
+}

@@ -1,0 +1,81 @@
+package nemesis
+
+// This file has the requests with which the nemesis inspects and steers the cluster. It uses the public API, as an
+// operator would.
+
+import (
+	"net/http"
+	"slices"
+	"time"
+
+	"dbdb/kvstore/api"
+	"dbdb/tests/partition/cluster"
+	"dbdb/tests/partition/history"
+)
+
+const (
+	// operatorTimeout is short, so that a paused or isolated node does not hold up the nemesis for long.
+	operatorTimeout = 2 * time.Second
+	// noGuarantee tells NewHTTPClient that an unexpected status is no violation.
+	noGuarantee = ""
+)
+
+// status asks a node for its status. It returns the zero value if the node does not respond.
+func (n *Nemesis) status(node int) api.StatusReply {
+	n.operator.Node = node
+	return n.operator.Status()
+}
+
+// guestStatus is like status, for a node that the nemesis has started outside the cluster.
+func (n *Nemesis) guestStatus(guest *cluster.VirtualNode) api.StatusReply {
+	c := n.NewHTTPClient(noGuarantee, "operator", firstNode, operatorTimeout)
+	c.Addr = guest.Addr() // The address overrides the client's node.
+	return c.Status()
+}
+
+// leader returns the node that leads the highest term. If no node claims to lead, it returns the first node, so that
+// a fault always has a victim.
+func (n *Nemesis) leader() int {
+	leader := firstNode
+	var leaderStatus api.StatusReply
+	for node := range n.Size {
+		st := n.status(node)
+		if st.State == "leader" && st.Term > leaderStatus.Term {
+			leader, leaderStatus = node, st
+		}
+	}
+	return leader
+}
+
+// transferLeadership asks the node via to make successor the leader. The transfer may fail.
+func (n *Nemesis) transferLeadership(via, successor int) {
+	n.operator.Node = via
+	n.operator.Send(http.MethodPost, "/v1/leader/transfer?to="+history.NodeName(successor), "")
+}
+
+// awaitRecovery waits until every node is ready, and lists all nodes as voters. If that takes too long, it reports a
+// violation and returns false.
+func (n *Nemesis) awaitRecovery() bool {
+	return n.Await("all nodes are ready voters", func() bool {
+		for node := range n.Size {
+			st := n.status(node)
+			listsAllAsVoters := len(st.Members) == n.Size && len(voterIDs(st)) == n.Size
+			if !st.Ready || !listsAllAsVoters {
+				return false
+			}
+		}
+		return true
+	})
+}
+
+// voterIDs returns the sorted IDs of the voters that a status lists.
+func voterIDs(st api.StatusReply) []string {
+	var ids []string
+	for _, m := range st.Members {
+		if m.Role == "voter" {
+			ids = append(ids, m.ID)
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
