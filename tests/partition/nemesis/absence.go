@@ -37,7 +37,8 @@ func isolateUntilCompacted(n *Nemesis, order []int) {
 		n.Sleep(100 * time.Millisecond)
 	}
 	if n.IsVirtual() { // A real machine may be too busy for the time limit of this check.
-		n.checkReturn(follower, others[0])
+		witness := others[0]
+		n.checkReturn(follower, witness)
 	}
 }
 
@@ -64,7 +65,8 @@ func stopUntilCompacted(n *Nemesis, order []int) {
 	n.partition(isolate, order)
 	n.set(follower, healthy)
 	n.checkStaleReadAfterRestart(follower)
-	n.checkReturn(follower, others[0])
+	witness := others[0]
+	n.checkReturn(follower, witness)
 }
 
 // checkStaleReadAfterRestart checks a restarted node that cannot hear a leader. The node must serve the keys of its

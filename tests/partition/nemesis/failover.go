@@ -160,15 +160,15 @@ func (b *bystanders) expect(resp run.Response, status int) {
 // It expects the term to stay the same.
 func writeOverNarrowUplink(n *Nemesis, _ []int) {
 	const (
-		bitsPerSecond = 4_000_000
-		valueBytes    = 400_000
-		allPercent    = 100
-		path          = "/v1/kv/upload"
+		bitsPerSecond        = 4_000_000
+		valueBytes           = 400_000
+		percentOfConnections = 100
+		path                 = "/v1/kv/upload"
 	)
 	// The drill needs new connections, because an earlier load may have grown the flow-control windows of the old
 	// connections. kvstore/DESIGN.md allows an election if a link with a large window suddenly becomes slow.
 	for _, node := range n.Virtual.Nodes {
-		node.ResetConnections(allPercent)
+		node.ResetConnections(percentOfConnections)
 	}
 	n.awaitFreshConnections()
 	leader := n.leader()
@@ -183,7 +183,8 @@ func writeOverNarrowUplink(n *Nemesis, _ []int) {
 	n.Checked(history.Failover, 1)
 	after := c.Status().Term
 	if after != before {
-		summary := fmt.Sprintf("a large value on a slow link caused an election: the term rose from %d to %d", before, after)
+		summary := fmt.Sprintf("a large value on a slow link caused an election: the term rose from %d to %d",
+			before, after)
 		n.Violate(verdict.NoProgress, history.Failover, summary, upload.Op)
 	}
 }

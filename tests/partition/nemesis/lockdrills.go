@@ -76,7 +76,8 @@ func denyRenewals(n *Nemesis, order []int) {
 	cause := context.Cause(lease.Context())
 	if !errors.Is(cause, client.ErrRejected) {
 		ended := n.Event("holder", "the lease ends: %v", cause)
-		n.Violate(verdict.WrongResult, history.Locks, "a holder was not told that its renewals were rejected", denied, ended)
+		summary := "a holder was not told that its renewals were rejected"
+		n.Violate(verdict.WrongResult, history.Locks, summary, denied, ended)
 	}
 }
 
@@ -105,7 +106,8 @@ func abandonQueue(n *Nemesis, order []int) {
 	// The waits differ in magnitude, so that the waiters give up at different stages of joining the queue.
 	waits := []time.Duration{n.upTo(time.Millisecond), n.upTo(10 * time.Millisecond), n.upTo(300 * time.Millisecond)}
 	testkit.Concurrently(len(waits), func(k int) {
-		_, _ = c.Lock(n.Ctx, key, client.LockOptions{MaxWait: shortestWait + waits[k]}) // It fails, as the lock is held.
+		// The call is meant to fail, because the lock is held.
+		_, _ = c.Lock(n.Ctx, key, client.LockOptions{MaxWait: shortestWait + waits[k]})
 	})
 	gaveUp := n.Event("waiters", "all have given up")
 	released := holder.Send(http.MethodDelete, path, "")

@@ -30,7 +30,8 @@ func replaceMember(n *Nemesis, order []int) {
 	})
 
 	// The first attempt at the removal may be lost with the leader, so remove repeats it.
-	n.removeWhileIsolatingLeader(victim, others[0])
+	via := others[0]
+	n.removeWhileIsolatingLeader(victim, via)
 	if !n.remove(victim, others) {
 		return
 	}
@@ -46,7 +47,8 @@ func replaceMember(n *Nemesis, order []int) {
 	leader := n.leader()
 	n.healLinks()
 	n.Await(name+" joins", func() bool { return n.status(victim).Cluster != "" })
-	n.isolateAndHeal(leader, 0)
+	const noDelay = 0
+	n.isolateAndHeal(leader, noDelay)
 	n.awaitRecovery()
 }
 
@@ -64,7 +66,8 @@ func (n *Nemesis) removeWhileIsolatingLeader(victim, via int) {
 		defer close(returned)
 		operator.Send(http.MethodDelete, "/v1/members/"+id, "")
 	}()
-	n.isolateAndHeal(leader, n.upTo(3*time.Millisecond+2*n.World.Delay))
+	delay := n.upTo(3*time.Millisecond + 2*n.World.Delay)
+	n.isolateAndHeal(leader, delay)
 	<-returned
 }
 
@@ -81,7 +84,8 @@ func (n *Nemesis) isolateAndHeal(node int, delay time.Duration) {
 // removal was never committed.
 func (n *Nemesis) remove(victim int, others []int) bool {
 	name := history.NodeName(victim)
-	operator := n.NewHTTPClient(noGuarantee, "operator", others[0], run.NodeTimeout)
+	via := others[0]
+	operator := n.NewHTTPClient(noGuarantee, "operator", via, run.NodeTimeout)
 	isVictim := func(m api.MemberStatus) bool { return m.Name == name }
 	mayListVictim := func(node int) bool {
 		st := n.status(node)
