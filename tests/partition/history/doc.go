@@ -1,3 +1,21 @@
-// Package history defines what a run records: the clients' operations, the violations of guarantees, and the result
-// with its verdicts. It has no knowledge of how a run comes about. Begin with op.go and guarantees.go.
+// Package history defines what a run of the partition suite records. "History" is Jepsen's word for the operations of
+// all clients, each with the times of its request and its response. A checker reads a history, and looks for operations
+// that no correct store could have produced. This package has only the records: it neither runs nor checks a cluster.
+//
+// The files, in reading order:
+//
+//   - op.go: one operation of a client.
+//   - guarantees.go: the promises that the suite checks.
+//   - violation.go: the evidence that a guarantee was broken.
+//   - result.go: everything that a run has found.
+//   - verdicts.go: whether a result passes or fails.
+//   - limits.go: the limits of dbdb that a long campaign must reach.
+//   - describe.go: the headings and hints that a report prints for a result.
+//   - buckets.go: the data for a report's charts.
+//
+// # Terms
+//
+// A run is one cluster under faults. A campaign is many runs, each with its own seed. The backend says how a run's
+// nodes execute: in virtual time, or as real processes. A judged program is a store other than dbdb, which package
+// judge runs.
 package history

@@ -1,10 +1,14 @@
 package history
 
-// Limit is a limit of dbdb that a burst exceeds. Most of them show in an error. The limits that only make a request
-// wait, such as a session's slots, are not listed, because no client can see them.
+// This file checks the suite itself. The suite sends bursts of requests to see how dbdb behaves at its limits. If a
+// limit is raised or a burst shrinks, the burst still passes, but tests nothing. So a long campaign fails unless it has
+// reached every limit.
+
+// Limit is a limit on the work that dbdb accepts. Most limits show in the error of a rejected request. A limit that
+// only makes a request wait, such as the slots of a session, is not listed, because no client can see it.
 type Limit string
 
-// The limits. Each has the name of the code that enforces it.
+// The text of each limit says what it bounds, and then names the code that enforces it.
 const (
 	ClientPermits Limit = "the Go client's calls in flight (awaitPermit)"
 	NodeRequests  Limit = "a node's requests (MaxRequests)"
@@ -17,20 +21,24 @@ const (
 	LongRequests  Limit = "watches (MaxWatches)"
 	QueueWaits    Limit = "long polls (maxQueueWaits)"
 	QueueBytes    Limit = "lock queues (maxQueueBytes)"
-	Sessions      Limit = "sessions (MaxSessions)" // counted from the restarts
+	Sessions      Limit = "sessions (MaxSessions)" // No error shows this limit, so the suite counts restarts.
 )
 
+// limits must list every constant above.
 var limits = []Limit{
 	ClientPermits, NodeRequests, NodeReads, PendingCalls, Backlog, UnsavedBytes, WriteBudget, LargeRequests,
 	LongRequests, QueueWaits, QueueBytes, Sessions,
 }
 
-// seedsForAllLimits is so many seeds that each burst occurs at least twenty times.
+// seedsForAllLimits is the shortest campaign that must reach every limit. In that many seeds, each kind of burst
+// occurs at least twenty times.
 const seedsForAllLimits = 800
 
-// MissedLimits returns the limits that a long campaign has not reached. Their bursts no longer test anything.
+// MissedLimits returns the limits that the campaign should have reached, but has not. A campaign need not reach any
+// limit if it is short, if the command line has narrowed it, or if it has found a violation.
 func (r Result) MissedLimits() (missed []Limit) {
-	if r.Campaign.Runs < seedsForAllLimits || r.Partial || len(r.Violations) > 0 {
+	isShort := r.Campaign.Runs < seedsForAllLimits
+	if isShort || r.Partial || len(r.Violations) > 0 {
 		return nil
 	}
 	for _, limit := range limits {

@@ -3,31 +3,40 @@ package history
 import (
 	"fmt"
 	"time"
-
-	"dbdb/tests/verdict"
 )
 
-// Never is the end time of an operation or a span that has not ended.
-const Never = 1000 * time.Hour
+// This file defines an operation, the unit from which every history and all evidence is built.
 
-// Outcome is what a client knows about its operation.
-type Outcome string
-
-const (
-	Succeeded Outcome = "ok"
-	Failed    Outcome = "failed" // it had no effect
-	Unknown   Outcome = "unknown"
-	Hanging   Outcome = "hangs"
-)
-
-// Op is one operation of a client. Its times are since the start of the run, on one clock.
+// Op is one operation of a client. All times of a run count from its start, on one clock, so a checker can tell
+// whether one operation returned before another was called.
 type Op struct {
-	Client       string
-	Text         string
+	Client string // who made the request, such as "waiters at node2"
+	Text   string // what the client asked and got, for a human reader
+	// Call is when the client began the request, and Return is when it got the response or gave up.
 	Call, Return time.Duration
 	Outcome      Outcome
 }
 
+// Never is later than any time in a run. It is the end of an operation or a span that has not ended.
+const Never = 1000 * time.Hour
+
+// Outcome is what a client knows about the effect of its operation.
+type Outcome string
+
+const (
+	Succeeded Outcome = "ok"      // The cluster has processed the operation.
+	Failed    Outcome = "failed"  // The operation had no effect.
+	Unknown   Outcome = "unknown" // The operation may have taken effect, or may still do so.
+	Hanging   Outcome = "hangs"   // The client was still waiting when the run gave up.
+)
+
+// As returns a copy of the operation with another Text. A checker uses it to word its evidence.
+func (o Op) As(format string, args ...any) Op {
+	o.Text = fmt.Sprintf(format, args...)
+	return o
+}
+
+// String formats the operation as a row of a table, with its times in seconds.
 func (o Op) String() string {
 	returned := fmt.Sprintf("%.3f", o.Return.Seconds())
 	if o.Return == Never {
@@ -36,51 +45,5 @@ func (o Op) String() string {
 	return fmt.Sprintf("%8.3f to %8s  %-22s %s (%s)", o.Call.Seconds(), returned, o.Client, o.Text, o.Outcome)
 }
 
-// As returns the operation with a description.
-func (o Op) As(format string, args ...any) Op {
-	o.Text = fmt.Sprintf(format, args...)
-	return o
-}
-
-// Violation is the evidence that a guarantee was broken.
-type Violation struct {
-	Kind      verdict.Kind
-	Guarantee string
-	Summary   string
-	At        time.Duration
-	Ops       []Op   // that contradict each other
-	Stacks    string // of a panic, or of leaked goroutines
-	Steps     string // a diagram of what the nodes did before the violation
-	Logs      []string
-
-	// Only package judge sets the following fields.
-	Faults    []string // sentences on the faults that have led to the violation
-	Mark      string   // the line after Logs, at which the report opens
-	LaterLogs []string
-}
-
-// End returns the time by which all of the evidence exists. An operation may return after the one that is listed last.
-func (v Violation) End() time.Duration {
-	end := v.At
-	for _, o := range v.Ops {
-		if o.Return != Never {
-			end = max(end, o.Return)
-		}
-	}
-	return end
-}
-
-// MaxPrintedOps keeps a failure on one screen. The report has all operations.
-const MaxPrintedOps = 6
-
-// LastOps returns the operations that the terminal shows.
-func (v Violation) LastOps() []Op { return LastOf(v.Ops, MaxPrintedOps) }
-
-// LastOf returns the last count elements, or all if there are fewer.
-func LastOf[T any](all []T, count int) []T { return all[max(len(all)-count, 0):] }
-
 // NodeName returns the name of a node. Nodes are numbered from 0, but their names begin at node1.
 func NodeName(node int) string { return fmt.Sprint("node", node+1) }
-
-// FaultStep is the kind of the steps that the nemesis takes, among the steps of the nodes.
-const FaultStep = "fault"
