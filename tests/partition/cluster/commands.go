@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
-	"slices"
+	"strconv"
 	"testing"
 
 	"dbdb/tests/partition/history"
@@ -12,25 +12,42 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// binaryVariable passes the path of the dbdb binary to the child of RerunInNamespaces.
+// This file prepares what the processes backend runs: the dbdb binary, and the command line of each node.
+
+// binaryVariable is the environment variable that holds the path of the dbdb binary. The binary is built before the
+// test reruns itself in namespaces, and the rerun inherits the variable.
 const binaryVariable = "PARTITION_TEST_BINARY"
 
-// BuildBinary builds the dbdb binary that NewProcesses runs.
+// BuildBinary builds the dbdb binary that NewProcesses runs. Call it before RerunInNamespaces.
 func BuildBinary(t *testing.T) {
 	binary := filepath.Join(t.TempDir(), "dbdb")
+	// The flags and the environment match those of make build, so that the two share Go's build cache.
 	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-o", binary, "dbdb/cmd/dbdb")
-	build.Env = append(build.Environ(), "CGO_ENABLED=0") // as make build does, to share its cache
+	build.Env = append(build.Environ(), "CGO_ENABLED=0")
 	out, err := build.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	t.Setenv(binaryVariable, binary)
 }
 
-func nodeIP(node int) string { return fmt.Sprintf("10.77.%d.2", node+1) }
-
-// NodeCommand runs a program in a node's namespace on the network of NewProcesses. The program gets the node's name,
-// host and ports, and then the given flags.
+// NodeCommand returns a command that runs a program as a node, in the network namespace that NewProcesses has created
+// for that node. The program gets the node's name, IP address and ports, and then the given flags.
 func NodeCommand(node int, program string, flags ...string) *exec.Cmd {
-	name := history.NodeName(node)
-	own := []string{"--node-id", name, "--bind", nodeIP(node), "--raft-port", "2221", "--http-port", "8221"}
-	return exec.Command("ip", slices.Concat([]string{"netns", "exec", name, program}, own, flags)...)
+	name := history.NodeName(node) // The namespace has the same name as its node.
+	args := []string{
+		"netns", "exec", name, program,
+		"--node-id", name,
+		"--bind", nodeIP(node),
+		"--raft-port", strconv.Itoa(raftPort),
+		"--http-port", strconv.Itoa(httpPort),
+	}
+	return exec.Command("ip", append(args, flags...)...)
 }
+
+// All nodes listen on the same ports, because each has an IP address of its own.
+const (
+	raftPort = 2221
+	httpPort = 8221
+)
+
+// nodeIP returns the address of a node inside its namespace. Each node has its own /24 subnet.
+func nodeIP(node int) string { return fmt.Sprintf("10.77.%d.2", node+1) }

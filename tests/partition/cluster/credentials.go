@@ -13,37 +13,44 @@ import (
 	"dbdb/tests/testkit"
 )
 
-// Credentials are the tokens and certificates of a world. The zero value has none.
-type Credentials struct {
-	tokenFile     string
-	OperatorToken string // a full token, for raw clients
-	AppToken      string // a scoped token, for Go clients
+// This file creates the tokens and certificates of a simulated cluster.
 
-	clusterKeyFile, certFile, keyFile string
-	TLS                               *tls.Config
+// Credentials are what nodes and clients need to trust each other. The zero value means no tokens and no TLS.
+type Credentials struct {
+	OperatorToken string      // permits everything, and is never revoked
+	AppToken      string      // is used by the workloads' Go clients, and permits what PermitApp has set
+	TLS           *tls.Config // makes a client trust the nodes' certificate
+
+	// The nodes read their secrets from these files. A path is empty if the cluster does not use that secret.
+	tokenFile         string
+	clusterKeyFile    string
+	certFile, keyFile string
 }
 
-// newCredentials writes the files that the world needs.
-func newCredentials(dir string, w World) (c Credentials) {
+// newCredentials creates the secrets that a world's settings call for, and writes their files into dir.
+func newCredentials(dir string, w World) Credentials {
+	var c Credentials
 	if w.Tokens {
 		c.tokenFile = filepath.Join(dir, "tokens")
-		c.OperatorToken, c.AppToken = rand.Text(), rand.Text()
+		c.OperatorToken = rand.Text()
+		c.AppToken = rand.Text()
 		c.PermitApp(Everything)
 	}
 	if w.TLS {
 		c.clusterKeyFile = filepath.Join(dir, "cluster.key")
 		replaceFile(c.clusterKeyFile, []byte(rpc.NewSecret()))
-		c.certFile, c.keyFile = filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
+		c.certFile = filepath.Join(dir, "cert.pem")
+		c.keyFile = filepath.Join(dir, "key.pem")
 		c.TLS = c.writeCertificate()
 	}
 	return c
 }
 
-// Everything is the permission that the application's token usually has.
+// Everything is the permission to use every key. AppToken has this permission unless a fault changes it.
 const Everything = "write:*"
 
-// PermitApp sets the permission of the application's token. An empty permission revokes the token. Each node
-// reloads the file within a second.
+// PermitApp sets the permission of AppToken. An empty permission revokes the token. The change takes effect within a
+// second, when each node reloads the token file.
 func (c Credentials) PermitApp(permission string) {
 	text := c.OperatorToken + "\n"
 	if permission != "" {
@@ -52,18 +59,7 @@ func (c Credentials) PermitApp(permission string) {
 	replaceFile(c.tokenFile, []byte(text))
 }
 
-// writeCertificate creates a self-signed certificate for all hosts, and returns a configuration that trusts it.
-func (c Credentials) writeCertificate() *tls.Config {
-	var hosts []net.IP
-	for host := range clientHost {
-		hosts = append(hosts, simnet.Host(host+1).AsSlice())
-	}
-	config, err := testkit.WriteCertificate(c.certFile, c.keyFile, time.Now().AddDate(1, 0, 0), hosts...)
-	testkit.Must(err)
-	return config
-}
-
-// URL returns the base URL of an HTTP port.
+// URL returns the base URL of the HTTP port at addr, with the scheme that the nodes expect.
 func (c Credentials) URL(addr string) string {
 	if c.TLS != nil {
 		return "https://" + addr
@@ -71,7 +67,7 @@ func (c Credentials) URL(addr string) string {
 	return "http://" + addr
 }
 
-// Flags returns the operator's credentials for a command of the CLI.
+// Flags returns the flags with which a command of the CLI acts as the operator.
 func (c Credentials) Flags() (flags []string) {
 	if c.tokenFile != "" {
 		flags = append(flags, "--token-file", c.tokenFile)
@@ -82,8 +78,22 @@ func (c Credentials) Flags() (flags []string) {
 	return flags
 }
 
-// replaceFile writes atomically, because running nodes may read the file at any time.
+// writeCertificate creates one self-signed certificate for all simulated hosts, and returns a configuration that
+// trusts the certificate.
+func (c Credentials) writeCertificate() *tls.Config {
+	var hosts []net.IP
+	for host := 1; host <= lastHost; host++ {
+		hosts = append(hosts, simnet.Host(host).AsSlice())
+	}
+	inOneYear := time.Now().AddDate(1, 0, 0)
+	config, err := testkit.WriteCertificate(c.certFile, c.keyFile, inOneYear, hosts...)
+	testkit.Must(err)
+	return config
+}
+
+// replaceFile writes a file atomically, because running nodes may read it at any time.
 func replaceFile(path string, data []byte) {
-	testkit.Must(os.WriteFile(path+".new", data, 0o600))
-	testkit.Must(os.Rename(path+".new", path))
+	temporary := path + ".new"
+	testkit.Must(os.WriteFile(temporary, data, 0o600))
+	testkit.Must(os.Rename(temporary, path))
 }

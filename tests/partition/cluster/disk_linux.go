@@ -10,63 +10,98 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// startWithHangingDisk starts a command whose fdatasync calls block while hung is set. A seccomp filter hands
-// each call to this process for approval, which needs neither privileges nor a change to the binary.
+// This file hangs the disk of a real process. A seccomp filter makes the kernel suspend each fdatasync call of the
+// process until the test approves the call. To hang the disk, the test withholds its approval. This needs neither
+// privileges nor a change to the binary. See seccomp_unotify(2).
+
+// startWithHangingDisk starts a command whose fdatasync calls block while hung is set.
 func startWithHangingDisk(cmd *exec.Cmd, hung *atomic.Bool) error {
 	started := make(chan error)
 	go func() {
-		// The child inherits this thread's filter. The thread stays locked, so it ends with the goroutine.
+		// A child inherits the filter of the thread that starts it, and a filter cannot be removed. This goroutine
+		// never unlocks its thread, so Go discards the thread afterwards, and no other goroutine gets the filter.
 		runtime.LockOSThread()
 		listener, err := interceptSyncs()
-		if err == nil {
-			go approveSyncs(listener, hung)
-			err = cmd.Start()
+		if err != nil {
+			started <- err
+			return
 		}
-		started <- err
+		go approveSyncs(listener, hung)
+		started <- cmd.Start()
 	}()
 	return <-started
 }
 
+// interceptSyncs installs the filter on the calling thread. It returns a file descriptor on which the kernel announces
+// each suspended call.
 func interceptSyncs() (listener uintptr, err error) {
-	filter := []unix.SockFilter{
-		{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS}, // the number of the system call
-		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: unix.SYS_FDATASYNC, Jf: 1},
-		{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_USER_NOTIF},
-		{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ALLOW},
-	}
+	// An unprivileged thread may install a filter only if it gives up gaining privileges.
 	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
 		return 0, err
 	}
+	filter := []unix.SockFilter{
+		// Load the number of the system call.
+		{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS},
+		// Unless the call is fdatasync, skip one instruction.
+		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: unix.SYS_FDATASYNC, Jf: 1},
+		// Suspend the call, and notify the listener.
+		{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_USER_NOTIF},
+		// Let the call run.
+		{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ALLOW},
+	}
 	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
-	listener, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, unix.SECCOMP_FILTER_FLAG_NEW_LISTENER, uintptr(unsafe.Pointer(&program)))
+	listener, _, errno := unix.Syscall(unix.SYS_SECCOMP,
+		unix.SECCOMP_SET_MODE_FILTER, unix.SECCOMP_FILTER_FLAG_NEW_LISTENER, uintptr(unsafe.Pointer(&program)))
 	if errno != 0 {
 		return 0, errno
 	}
 	return listener, nil
 }
 
-// approveSyncs returns when the child has exited. See seccomp_unotify(2).
+// approveSyncs lets each suspended call continue as soon as hung is false. It returns when the child has exited.
 func approveSyncs(listener uintptr, hung *atomic.Bool) {
 	defer unix.Close(int(listener))
-	for poll := []unix.PollFd{{Fd: int32(listener), Events: unix.POLLIN}}; poll[0].Revents&unix.POLLHUP == 0; {
-		if _, err := unix.Poll(poll, -1); err != nil || poll[0].Revents&unix.POLLIN == 0 {
-			continue
+	const noTimeout = -1
+	poll := []unix.PollFd{{Fd: int32(listener), Events: unix.POLLIN}}
+	for {
+		_, err := unix.Poll(poll, noTimeout)
+		events := poll[0].Revents
+		if err == nil && events&unix.POLLIN != 0 {
+			approveOneSync(listener, hung)
 		}
-		var request struct { // struct seccomp_notif
-			id uint64
-			_  [72]byte
+		if events&unix.POLLHUP != 0 { // No process uses the filter any longer.
+			return
 		}
-		if _, _, errno := unix.Syscall(unix.SYS_IOCTL, listener, unix.SECCOMP_IOCTL_NOTIF_RECV, uintptr(unsafe.Pointer(&request))); errno != 0 {
-			continue // a signal interrupted the call
-		}
-		for hung.Load() {
-			time.Sleep(2 * time.Millisecond)
-		}
-		response := struct { // struct seccomp_notif_resp
-			id    uint64
-			_     [12]byte
-			flags uint32
-		}{id: request.id, flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}
-		_, _, _ = unix.Syscall(unix.SYS_IOCTL, listener, unix.SECCOMP_IOCTL_NOTIF_SEND, uintptr(unsafe.Pointer(&response))) // it may be gone
 	}
+}
+
+func approveOneSync(listener uintptr, hung *atomic.Bool) {
+	var call seccompNotification
+	if errno := ioctl(listener, unix.SECCOMP_IOCTL_NOTIF_RECV, unsafe.Pointer(&call)); errno != 0 {
+		return // A signal has interrupted the ioctl, or the suspended call.
+	}
+	for hung.Load() {
+		time.Sleep(2 * time.Millisecond)
+	}
+	approval := seccompResponse{id: call.id, flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}
+	// The approval fails if the child was killed while it waited, and then nothing is left to do.
+	_ = ioctl(listener, unix.SECCOMP_IOCTL_NOTIF_SEND, unsafe.Pointer(&approval))
+}
+
+// seccompNotification has the layout of the kernel's struct seccomp_notif. Padding replaces the unused fields.
+type seccompNotification struct {
+	id uint64
+	_  [72]byte
+}
+
+// seccompResponse has the layout of the kernel's struct seccomp_notif_resp.
+type seccompResponse struct {
+	id    uint64
+	_     [12]byte
+	flags uint32
+}
+
+func ioctl(fd, request uintptr, arg unsafe.Pointer) unix.Errno {
+	_, _, errno := unix.Syscall(unix.SYS_IOCTL, fd, request, uintptr(arg))
+	return errno
 }

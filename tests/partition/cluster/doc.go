@@ -1,7 +1,26 @@
-// Package cluster runs the nodes, and lets the nemesis break them. A [World] is the configuration of a cluster and its
-// clients, which a seed draws. There are two implementations of [Backend]:
+// Package cluster runs the nodes of the partition suite, and lets the nemesis break them. The nemesis is the part of
+// the suite that injects faults. It acts through a [Backend], which has two implementations:
 //
 //   - [Virtual] simulates the whole system. Servers and clients share one testing/synctest bubble, with a network and
 //     disks in memory.
 //   - [NewProcesses] runs the binary on the real kernel, with a network namespace for each node.
+//
+// # Terms
+//
+// A world is the configuration of one run: the size of the cluster, the speed of its links and disks, the servers'
+// settings, and the habits of its clients. A seed draws a [World].
+//
+// A guest is a simulated node that is not a member of the cluster under test, such as a node of another cluster.
+//
+// # Files
+//
+// Begin with backend.go and world.go.
+//
+//   - Worlds: drawworld.go draws a world from the random numbers of random.go, and speed.go derives its time limits.
+//   - Both backends: links.go describes network faults, and credentials.go has the tokens and certificates.
+//   - The virtual backend: virtual.go is the cluster, virtualnode.go one machine, and virtualnetwork.go the network.
+//     hosts.go assigns addresses, and proxy.go puts a proxy before a node. memory.go and structures.go scale dbdb down.
+//   - The processes backend: processes_linux.go controls the processes, which commands.go builds. namespaces_linux.go
+//     isolates the test from its machine, network_linux.go links the nodes, and disk_linux.go hangs their disks.
+//     processes_other.go stands in on other systems.
 package cluster

@@ -8,66 +8,73 @@ import (
 	"dbdb/tests/simnet"
 )
 
-// Links[from][to] is the link from one node to another.
+// This file describes the faults of a network. The description has no effect until it is passed to Backend.SetLinks.
+
+// Links is the state of the whole network: Links[from][to] is the link from one node to another.
 type Links [][]Link
 
-// Link is one direction between two nodes. It is healthy if it is the zero value.
+// Link is one direction between two nodes. The zero value is a healthy link.
 type Link struct {
-	// Loss is the percentage of packets that the link drops, including the replies to the other node's requests.
+	// Loss is the percentage of packets that the link drops. It applies to all connections, whichever node dialed them.
 	Loss int
 	// Firewall blocks only the connections that are dialed in this direction.
 	Firewall simnet.Firewall
 }
 
-// NewLinks returns healthy links.
+// totalLoss is the Loss of a link that is cut.
+const totalLoss = 100
+
+// NewLinks returns healthy links between the given number of nodes.
 func NewLinks(nodes int) Links {
 	l := make(Links, nodes)
-	for k := range l {
-		l[k] = make([]Link, nodes)
+	for from := range l {
+		l[from] = make([]Link, nodes)
 	}
 	return l
 }
 
-func (l Links) String() string {
-	var faults []string
-	for from := range l {
-		for to, link := range l[from] {
-			if link.Loss > 0 {
-				faults = append(faults, fmt.Sprintf("%d→%d loses %d%%", from+1, to+1, link.Loss))
-			}
-			switch link.Firewall {
-			case simnet.Drop:
-				faults = append(faults, fmt.Sprintf("%d→%d drops connections", from+1, to+1))
-			case simnet.Reject:
-				faults = append(faults, fmt.Sprintf("%d→%d rejects connections", from+1, to+1))
-			}
-		}
-	}
-	return "faulty links: " + cmp.Or(strings.Join(faults, ", "), "none")
-}
-
-// Cut drops all packets in one direction.
-func (l Links) Cut(from, to []int) {
-	for _, f := range from {
-		for _, t := range to {
-			if f != t {
-				l[f][t].Loss = 100
+// Cut drops all packets from the senders to the receivers. The opposite direction is not affected.
+func (l Links) Cut(senders, receivers []int) {
+	for _, from := range senders {
+		for _, to := range receivers {
+			if from != to {
+				l[from][to].Loss = totalLoss
 			}
 		}
 	}
 }
 
-// Separate drops all packets between two groups of nodes.
+// Separate drops all packets between two groups of nodes, in both directions.
 func (l Links) Separate(a, b []int) {
 	l.Cut(a, b)
 	l.Cut(b, a)
 }
 
-// Block keeps some nodes from connecting to a node. That node can still connect to them, and gets their replies.
-func (l Links) Block(from []int, to int, firewall simnet.Firewall) {
-	for _, f := range from {
-		if f != to {
-			l[f][to].Firewall = firewall
+// Block keeps the dialers from connecting to the target. The target can still connect to them, and gets their replies.
+func (l Links) Block(dialers []int, target int, firewall simnet.Firewall) {
+	for _, from := range dialers {
+		if from != target {
+			l[from][target].Firewall = firewall
 		}
 	}
+}
+
+// String lists the faulty links. It numbers the nodes from 1, as their names do.
+func (l Links) String() string {
+	var faults []string
+	for from := range l {
+		for to, link := range l[from] {
+			direction := fmt.Sprintf("%d→%d", from+1, to+1)
+			if link.Loss > 0 {
+				faults = append(faults, fmt.Sprintf("%s loses %d%%", direction, link.Loss))
+			}
+			switch link.Firewall {
+			case simnet.Drop:
+				faults = append(faults, direction+" drops connections")
+			case simnet.Reject:
+				faults = append(faults, direction+" rejects connections")
+			}
+		}
+	}
+	return "faulty links: " + cmp.Or(strings.Join(faults, ", "), "none")
 }

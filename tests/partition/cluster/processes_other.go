@@ -4,7 +4,10 @@ package cluster
 
 import "testing"
 
-// RerunInNamespaces skips the test.
+// This file lets the suite compile on systems other than Linux. The processes backend needs Linux's network
+// namespaces, so only the virtual backend runs there.
+
+// RerunInNamespaces skips the calling test.
 func RerunInNamespaces(t *testing.T, env, flag string) {
 	t.Skip("only Linux has network namespaces")
 }

@@ -11,30 +11,39 @@ import (
 	"dbdb/tests/testkit"
 )
 
-// StartProxy runs an HTTP proxy at an address, in front of a node. The function intercept sees each of the node's
-// responses together with its request, and may change the response.
-func (v *Virtual) StartProxy(addr, node string, intercept func(*http.Response)) (stop func()) {
-	process := v.network.Start(netip.MustParseAddrPort(addr).Addr())
+// This file puts an HTTP proxy in front of a simulated node. With the proxy, a test can see what a client sends, or
+// give the client errors that the node did not produce.
+
+// StartProxy runs an HTTP proxy that listens at addr and forwards to nodeAddr, until stop is called. The function
+// intercept sees each of the node's responses together with its request, and may change the response.
+func (v *Virtual) StartProxy(addr, nodeAddr string, intercept func(*http.Response)) (stop func()) {
+	host := netip.MustParseAddrPort(addr).Addr()
+	process := v.network.Start(host)
 	listener, err := process.Listen(addr)
 	testkit.Must(err)
-	if v.secrets.TLS != nil {
-		certificate, err := tls.LoadX509KeyPair(v.secrets.certFile, v.secrets.keyFile)
+	if v.credentials.TLS != nil {
+		// The nodes' certificate is valid for every simulated host, so clients trust the proxy too.
+		certificate, err := tls.LoadX509KeyPair(v.credentials.certFile, v.credentials.keyFile)
 		testkit.Must(err)
 		listener = tls.NewListener(listener, &tls.Config{Certificates: []tls.Certificate{certificate}})
 	}
+
 	transport := testkit.Transport(process.Dial)
-	transport.TLSClientConfig = v.secrets.TLS
-	proxy := testkit.Proxy{URL: v.secrets.URL(node), Transport: transport, Intercept: intercept}
-	server := &http.Server{Handler: proxy, ErrorLog: log.New(io.Discard, "", 0)}
-	go server.Serve(listener) // it returns when the process is killed
+	transport.TLSClientConfig = v.credentials.TLS
+	server := &http.Server{
+		Handler:  testkit.Proxy{URL: v.credentials.URL(nodeAddr), Transport: transport, Intercept: intercept},
+		ErrorLog: log.New(io.Discard, "", 0), // Broken connections are normal under faults.
+	}
+	go server.Serve(listener) // Serve returns when the process is killed.
 	return process.Kill
 }
 
-// ReplaceResponse turns a response into an error.
+// ReplaceResponse overwrites the status and the body of a response that a proxy has intercepted. The node has already
+// processed the request, but the client sees only the replacement.
 func ReplaceResponse(resp *http.Response, status int, contentType, body string) {
 	resp.Body.Close()
 	resp.StatusCode = status
 	resp.Header.Set("Content-Type", contentType)
-	resp.Header.Del("Content-Length")
+	resp.Header.Del("Content-Length") // It is the length of the old body.
 	resp.Body = io.NopCloser(strings.NewReader(body))
 }

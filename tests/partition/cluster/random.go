@@ -5,22 +5,30 @@ import (
 	"math/rand/v2"
 )
 
-// Each seed has these independent streams of random numbers.
+// This file derives independent streams of random numbers from one seed. With a single generator, one more draw in one
+// place would change every later choice, and a failure would vanish whenever the run was simplified.
+
+// These are the numbers of a seed's streams. Renumbering them changes the run of every seed.
 const (
-	worldStream = iota
-	ScheduleStream
-	NemesisStream
-	machineStream
-	DataStream
+	worldStream    = iota // draws the run's configuration
+	ScheduleStream        // draws the list of faults to inject
+	NemesisStream         // makes the choices of the nemesis, which injects the faults
+	machineStream         // decides how the simulated disks behave, and how nodes crash
+	DataStream            // shapes the data that the workloads use
 )
 
-// Stream returns one of the streams of a seed.
+// Stream returns a generator for one stream of a seed. Equal arguments give equal random numbers.
 func Stream(seed, number uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, number)) }
 
-// OneOf draws one of the choices.
+// PartStream returns a generator for one named part of a run, such as a single fault. The part then makes the same
+// choices when other parts are left out, as happens while the suite shrinks a failure.
+func PartStream(seed uint64, part string) *rand.Rand {
+	number := crc32.ChecksumIEEE([]byte(part))
+	return Stream(seed, uint64(number))
+}
+
+// OneOf draws one of the choices. To make a choice more likely, list it several times.
 func OneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
 
-// PartStream gives a part its own random numbers, so that it keeps its choices when another part is left out.
-func PartStream(seed uint64, part string) *rand.Rand {
-	return Stream(seed, uint64(crc32.ChecksumIEEE([]byte(part))))
-}
+// oneIn returns true with a probability of 1/n.
+func oneIn(r *rand.Rand, n int) bool { return r.IntN(n) == 0 }

@@ -20,30 +20,110 @@ import (
 	"dbdb/tests/testkit/simnode"
 )
 
-// ErrInjected is the error of a failing disk. A node may log it, and exit with it.
-var ErrInjected = errors.New("injected I/O error")
-
-// Output says what becomes of the nodes' logs and steps.
-type Output struct {
-	Level      slog.Level
-	Echo       bool                 // the logs also go to standard output
-	RecordStep func(timeline.Event) // nil unless the run records steps
-}
+// This file is one simulated machine, on which a real dbdb server starts, stops and crashes.
 
 // VirtualNode is a simulated machine. Its disk and its log survive restarts of the server.
 type VirtualNode struct {
-	network  *simnet.Network
-	Config   dbdbtest.ServeConfig
-	output   Output
-	Disk     *simdisk.Device
-	Log      testkit.Buffer
-	process  *virtualProcess    // the most recently started process
-	observer *timeline.Observer // nil unless the run records steps
-	// OnRule, if set, learns of each rule that the node's Raft follows. It must not block.
+	// Config is used at the next Start. A fault may change it, to imitate an operator who edits the flags.
+	Config dbdbtest.ServeConfig
+	Disk   *simdisk.Device
+	Log    testkit.Buffer
+	// OnRule, if set before Start, is called with each rule of Raft that the server follows. It must not block.
 	OnRule func(raft.Rule)
+
+	network  *simnet.Network
+	output   Output
+	process  *virtualProcess    // the most recently started process, or nil
+	observer *timeline.Observer // is nil unless the run records steps
 }
 
-// virtualProcess is one run of the server, with its log.
+// Output says what becomes of the nodes' logs, and of their steps. A step is an event for the diagram in a report.
+type Output struct {
+	Level      slog.Level           // is the lowest level that the nodes log
+	Echo       bool                 // copies the logs to standard output
+	RecordStep func(timeline.Event) // is nil unless the run records steps
+}
+
+// ErrInjected is the error of a disk that a fault has broken. A node may log this error, or exit with it, without
+// failing the run.
+var ErrInjected = errors.New("injected I/O error")
+
+// Addr returns the address of the node's HTTP port.
+func (n *VirtualNode) Addr() string { return fmt.Sprint(n.Config.Bind, ":", n.Config.HTTPPort) }
+
+// Start runs a new server with the current Config.
+func (n *VirtualNode) Start() {
+	p := &virtualProcess{Process: simnode.New(n.network, n.Disk, n.Config), log: &n.Log}
+	if n.output.Echo {
+		p.log = io.MultiWriter(&n.Log, os.Stdout)
+	}
+	n.process = p
+	p.Config.Logger = p.logger(n.output.Level)
+	if n.observer != nil {
+		p.observe(*n.observer)
+	}
+	p.reportRules(n.OnRule)
+	logExit := func(err error) {
+		p.logger(n.output.Level).Error("the process exited", "node", p.Config.NodeID, "err", err)
+	}
+	p.Start(context.Background(), logExit)
+}
+
+// Kill ends the process like SIGKILL. The machine stays on, so data that was written but not synced survives.
+func (n *VirtualNode) Kill() { n.crash(simdisk.KillProcess) }
+
+// crash ends the process, if one is running. The policy says what becomes of the data that was not synced.
+func (n *VirtualNode) crash(policy simdisk.CrashPolicy) {
+	p := n.process
+	if p == nil || p.HasCrashed() {
+		return
+	}
+	p.Crash(policy)
+	n.recordStep(timeline.Crash, "the process ends")
+	if policy != simdisk.KillProcess {
+		n.Note("its machine has lost power")
+	}
+}
+
+// stop shuts the node down gracefully, like SIGTERM. It logs an error if the shutdown takes longer than bound.
+func (n *VirtualNode) stop(bound time.Duration) {
+	n.Note("the node gets SIGTERM")
+	p := n.process
+	p.Terminate()
+	select {
+	case <-p.Exited:
+	case <-time.After(bound):
+		p.logger(n.output.Level).Error(fmt.Sprint(DidNotStop, " within ", bound), "node", n.Config.NodeID)
+	}
+	n.Kill()
+}
+
+// ResetConnections resets the given percentage of the running process's connections.
+func (n *VirtualNode) ResetConnections(percent int) { n.process.Reset(percent) }
+
+// SpareConnections calls isSpared for each open connection that the node has dialed. A spared connection passes the
+// firewalls, as an established connection may pass a stateful firewall.
+func (n *VirtualNode) SpareConnections(isSpared func() bool) {
+	n.process.Spare(func(netip.AddrPort) bool { return isSpared() })
+}
+
+// Note adds a line about a fault to the node's log and steps, so that a reader sees the fault among its effects.
+func (n *VirtualNode) Note(fault string) {
+	text := "FAULT: " + fault
+	logger := slog.New(slog.NewTextHandler(n.process.log, nil)) // This logger still works after a crash.
+	logger.Info(text, "node", n.Config.NodeID)
+	n.recordStep(history.FaultStep, text)
+}
+
+func (n *VirtualNode) recordStep(kind, text string) {
+	if n.observer != nil {
+		n.observer.Record(timeline.Event{Node: n.observer.Node, Kind: kind, Text: text})
+	}
+}
+
+// virtualProcess is one server, from its start until it ends. Go cannot kill goroutines, so a crashed server runs on
+// for a while without its disk and network. A dead process must have no effects, so the methods below discard whatever
+// the server reports after its crash.
 type virtualProcess struct {
 	*simnode.Process
 	log io.Writer
@@ -73,7 +153,8 @@ func (p *virtualProcess) observe(observer timeline.Observer) {
 	p.Config.Logger = slog.New(slog.NewMultiHandler(p.Config.Logger.Handler(), observer))
 }
 
-// reportRules passes the rules that the process follows to onRule, until the process crashes.
+// reportRules passes the rules that the process follows to onRule, until the process crashes. An earlier tracer keeps
+// its events.
 func (p *virtualProcess) reportRules(onRule func(raft.Rule)) {
 	trace := p.Config.Tracer
 	p.Config.Tracer = func(e raft.Event) {
@@ -84,72 +165,4 @@ func (p *virtualProcess) reportRules(onRule func(raft.Rule)) {
 			onRule(e.Rule)
 		}
 	}
-}
-
-// Addr returns the address of the node's HTTP port.
-func (n *VirtualNode) Addr() string { return fmt.Sprint(n.Config.Bind, ":", n.Config.HTTPPort) }
-
-// Start runs a new server with the current Config.
-func (n *VirtualNode) Start() {
-	p := &virtualProcess{simnode.New(n.network, n.Disk, n.Config), &n.Log}
-	if n.output.Echo {
-		p.log = io.MultiWriter(&n.Log, os.Stdout)
-	}
-	n.process = p
-	p.Config.Logger = p.logger(n.output.Level)
-	if n.observer != nil {
-		p.observe(*n.observer)
-	}
-	p.reportRules(n.OnRule)
-	p.Start(context.Background(), func(err error) {
-		p.logger(n.output.Level).Error("the process exited", "node", p.Config.NodeID, "err", err)
-	})
-}
-
-// ResetConnections resets a share of the connections of the running process.
-func (n *VirtualNode) ResetConnections(percent int) { n.process.Reset(percent) }
-
-// SpareConnections chooses which of the node's open connections pass the firewalls.
-func (n *VirtualNode) SpareConnections(isSpared func() bool) {
-	n.process.Spare(func(netip.AddrPort) bool { return isSpared() })
-}
-
-// Note adds a line about a fault to the node's log and steps.
-func (n *VirtualNode) Note(fault string) {
-	slog.New(slog.NewTextHandler(n.process.log, nil)).Info("FAULT: "+fault, "node", n.Config.NodeID)
-	n.recordStep(history.FaultStep, "FAULT: "+fault)
-}
-
-func (n *VirtualNode) recordStep(kind, text string) {
-	if n.observer != nil {
-		n.observer.Record(timeline.Event{Node: n.observer.Node, Kind: kind, Text: text})
-	}
-}
-
-// Kill ends the process, like SIGKILL.
-func (n *VirtualNode) Kill() { n.crash(simdisk.KillProcess) }
-
-func (n *VirtualNode) crash(policy simdisk.CrashPolicy) {
-	p := n.process
-	if p == nil || p.HasCrashed() {
-		return
-	}
-	p.Crash(policy)
-	n.recordStep(timeline.Crash, "the process ends")
-	if policy != simdisk.KillProcess {
-		n.Note("its machine has lost power")
-	}
-}
-
-// stop shuts the node down gracefully, like SIGTERM. It logs an error if the shutdown takes longer than bound.
-func (n *VirtualNode) stop(bound time.Duration) {
-	n.Note("the node gets SIGTERM")
-	p := n.process
-	p.Terminate()
-	select {
-	case <-p.Exited:
-	case <-time.After(bound):
-		p.logger(n.output.Level).Error(fmt.Sprint(DidNotStop, " within ", bound), "node", n.Config.NodeID)
-	}
-	n.Kill()
 }

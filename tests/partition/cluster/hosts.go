@@ -1,0 +1,44 @@
+package cluster
+
+import (
+	"fmt"
+
+	"dbdb/tests/simnet"
+)
+
+// This file assigns the hosts of the simulated network. Each host has a number, from which simnet.Host derives its IP
+// address. The cluster's nodes have the lowest numbers, and the other hosts begin at 10, above the largest cluster.
+
+const (
+	otherClusterHost = 10 + iota // runs the cluster into which backups are restored
+	NewcomerHost                 // runs a node that tries to join the cluster
+	StrangerHost                 // runs another cluster, which a fault puts in the way of nodes or clients
+	successorHost                // runs a cluster that replaces the cluster under test, in the eyes of one client
+	UnusedHost                   // runs nothing, and so serves as a wrong address
+	balancerHost
+	gatewayHost
+	fullNodeHost
+	strangerProxyHost
+	clientHost // runs all clients
+
+	lastHost = clientHost
+)
+
+// These addresses stand between clients and nodes.
+var (
+	// BalancerAddr is the address of a load balancer. Nothing listens there: package run redirects each connection to a
+	// node when a client dials this address.
+	BalancerAddr = HostAddr(balancerHost)
+	// GatewayAddr is for a proxy that replaces some of a node's responses by errors.
+	GatewayAddr = HostAddr(gatewayHost)
+	// FullNodeAddr is for a proxy that makes a node appear overloaded.
+	FullNodeAddr = HostAddr(fullNodeHost)
+	// StrangerAddr is for a proxy in front of StrangerHost, which sees what clients send to the wrong cluster.
+	StrangerAddr = HostAddr(strangerProxyHost)
+)
+
+// HostAddr returns the address of a host's HTTP port.
+func HostAddr(host int) string { return fmt.Sprint(simnet.Host(host), ":", httpPort) }
+
+// hostOf returns the host of a node. Nodes are numbered from 0, and hosts from 1.
+func hostOf(node int) int { return node + 1 }
