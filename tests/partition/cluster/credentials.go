@@ -17,9 +17,12 @@ import (
 
 // Credentials are what nodes and clients need to trust each other. The zero value means no tokens and no TLS.
 type Credentials struct {
-	OperatorToken string      // permits everything, and is never revoked
-	AppToken      string      // is used by the workloads' Go clients, and permits what PermitApp has set
-	TLS           *tls.Config // makes a client trust the nodes' certificate
+	// OperatorToken permits everything, and is never revoked.
+	OperatorToken string
+	// AppToken is the token of the workloads' Go clients. It permits what PermitApp has set.
+	AppToken string
+	// TLS makes a client trust the nodes' certificate.
+	TLS *tls.Config
 
 	// The nodes read their secrets from these files. A path is empty if the cluster does not use that secret.
 	tokenFile         string

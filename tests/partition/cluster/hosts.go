@@ -12,7 +12,7 @@ import (
 const (
 	otherClusterHost = 10 + iota // runs the cluster into which backups are restored
 	NewcomerHost                 // runs a node that tries to join the cluster
-	StrangerHost                 // runs another cluster, which a fault puts in the way of nodes or clients
+	StrangerHost                 // runs another cluster, which takes over a node's address
 	successorHost                // runs a cluster that replaces the cluster under test, in the eyes of one client
 	UnusedHost                   // runs nothing, and so serves as a wrong address
 	balancerHost

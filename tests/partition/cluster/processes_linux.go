@@ -35,9 +35,9 @@ type processes struct {
 
 // processNode is one node. Each start of the node is a new process, which continues the same log.
 type processNode struct {
-	cmd      *exec.Cmd     // is nil before the first start, and after Kill or Stop
-	exited   chan struct{} // is closed when the latest process has exited, and nil before the first start
-	wantExit atomic.Value  // holds one of the exit states below
+	cmd      *exec.Cmd     // nil before the first start, and after Kill or Stop
+	exited   chan struct{} // closed when the latest process has exited, and nil before the first start
+	wantExit atomic.Value  // one of the exit states below
 	log      testkit.Buffer
 	diskHung atomic.Bool
 }

@@ -34,14 +34,14 @@ type VirtualNode struct {
 	network  *simnet.Network
 	output   Output
 	process  *virtualProcess    // the most recently started process, or nil
-	observer *timeline.Observer // is nil unless the run records steps
+	observer *timeline.Observer // nil unless the run records steps
 }
 
 // Output says what becomes of the nodes' logs, and of their steps. A step is an event for the diagram in a report.
 type Output struct {
-	Level      slog.Level           // is the lowest level that the nodes log
-	Echo       bool                 // copies the logs to standard output
-	RecordStep func(timeline.Event) // is nil unless the run records steps
+	Level      slog.Level           // the lowest level that the nodes log
+	Echo       bool                 // whether the logs also go to standard output
+	RecordStep func(timeline.Event) // nil unless the run records steps
 }
 
 // ErrInjected is the error of a disk that a fault has broken. A node may log this error, or exit with it, without

@@ -3,177 +3,113 @@ package run
 import (
 	"fmt"
 	"net/http"
-	"slices"
 	"sync"
 	"time"
 
 	"dbdb/tests/partition/history"
 )
 
-// availability tracks when writes were required to succeed, and when they did.
+// This file records whether the cluster is available, as its HTTP clients experience it. health.go adds when the
+// cluster had to be available. The checkers in progress.go and status.go compare the two.
+
+// availability is that record for the whole cluster.
 type availability struct {
-	mu           sync.Mutex
-	healthySince time.Duration
-	outages      []history.Span // the last one has no end while there is no healthy majority
-	lastWrite    history.Op     // acknowledged by a node of a healthy majority
-	writes       int
-	leaders      []history.Span
-	term         string
-	nodes        []nodeAvailability
+	mu    sync.Mutex
+	nodes []nodeAvailability
+
+	// The clients' responses set these fields.
+	writes    int            // how many writes were acknowledged
+	lastWrite history.Op     // the latest write that was acknowledged, unless by a node with isOutsider
+	leaders   []history.Span // a span for each term in which writes were acknowledged
+	term      string         // the term of the last span in leaders
+
+	// The code that injects faults sets these fields.
+	outages      []history.Span // the times without a healthy majority; an ongoing outage ends at history.Never
+	healthySince time.Duration  // when the latest outage ended, or else when the workloads began
 }
 
+// nodeAvailability is the record for one node.
 type nodeAvailability struct {
-	lastSuccess, lastFailure history.Op   // of writes sent to this node
-	rejectedReads            []history.Op // the linearizable reads that got a 503 since one last succeeded
-	lastRejectedRead         time.Duration
-	runningSince             time.Duration // never while it is paused
-	downSince                time.Duration // 0 unless its process has ended
-	isOutsider               bool          // a healthy majority exists, but this node belongs to none
-	hadFirewall              bool          // see NoteFirewall
+	// The clients' responses set these fields.
+	lastSuccess, lastFailure history.Op    // the latest writes to this node with each outcome
+	rejectedReads            []history.Op  // the reads that got a 503 since a read last succeeded
+	lastRejectedRead         time.Duration // when a read last got a 503
+
+	// The code that injects faults sets these fields.
+	runningSince time.Duration // when the node was last resumed, or history.Never while it is paused
+	downSince    time.Duration // when the node's process ended, or 0 while there is a process
+	isOutsider   bool          // A healthy majority exists, but this node does not belong to it.
+	hadFirewall  bool          // Connections to this node have been blocked at some time.
 }
 
-// Wrote records the response to a write, which shows whether the cluster is available.
+// Wrote records the response to a write that the client has sent to its current node.
 func (c *HTTPClient) Wrote(resp Response) {
-	a, node := &c.availability, c.Node
+	a := &c.availability
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	node := &a.nodes[c.Node]
 	if resp.Outcome != history.Succeeded {
-		a.nodes[node].lastFailure = resp.Op
+		node.lastFailure = resp.Op
 		return
 	}
-	a.nodes[node].lastSuccess = resp.Op
+	node.lastSuccess = resp.Op
 	// The suite's clients reach even a leader behind a firewall, but its writes do not help the majority's clients.
-	if !a.nodes[node].isOutsider {
+	if !node.isOutsider {
 		a.lastWrite = resp.Op
 	}
 	a.writes++
-	var leader int
-	if _, err := fmt.Sscanf(resp.Header.Get("Dbdb-Leader"), "node%d", &leader); err != nil {
-		return
+	a.noteLeader(resp)
+}
+
+// noteLeader extends the span of the leader that a response names, or begins a new span. The caller holds a.mu.
+func (a *availability) noteLeader(resp Response) {
+	var number int
+	if _, err := fmt.Sscanf(resp.Header.Get(leaderHeader), "node%d", &number); err != nil {
+		return // The response names no leader.
 	}
-	if term := resp.Header.Get("Dbdb-Term"); term != a.term {
+	leader := number - 1 // Node 0 has the name node1.
+	if term := resp.Header.Get(termHeader); term != a.term {
 		a.term = term
-		a.leaders = append(a.leaders, history.Span{Name: "term " + term, Nodes: []int{leader - 1}, From: resp.Return})
+		a.leaders = append(a.leaders, history.Span{Name: "term " + term, Nodes: []int{leader}, From: resp.Return})
 	}
 	a.leaders[len(a.leaders)-1].To = resp.Return
 }
 
-// HasRead records the response to a linearizable read. A follower needs another connection for reads than for writes.
+// HasRead records the response to a linearizable read. Reads are tracked apart from writes, because a follower uses
+// separate connections to its leader for the two, and either connection can fail alone.
 func (c *HTTPClient) HasRead(resp Response) {
 	a := &c.availability
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	node := &a.nodes[c.Node]
-	if resp.Outcome == history.Succeeded {
+	switch {
+	case resp.Outcome == history.Succeeded:
 		node.rejectedReads = nil
-	} else if resp.Status == http.StatusServiceUnavailable {
+	case resp.Status == http.StatusServiceUnavailable:
 		node.lastRejectedRead = resp.Return
 		node.rejectedReads = append(node.rejectedReads, resp.As("%s → 503 %s", resp.Text, resp.Code()))
 	}
 }
 
-// rejectsReadsSince returns when a node began to reject all reads. It returns Never if too few reads show that.
+// minRejectedReads is how many reads in a row a node must reject before it counts as rejecting all reads.
+const minRejectedReads = 3
+
+// rejectsReadsSince returns when the node began to reject all reads, or history.Never if it does not reject them.
 func (n nodeAvailability) rejectsReadsSince() time.Duration {
-	if len(n.rejectedReads) < 3 {
+	if len(n.rejectedReads) < minRejectedReads {
 		return history.Never
 	}
 	return n.rejectedReads[0].Return
 }
 
-// beginAt records when the workloads begin. The checkers expect no earlier write.
-func (a *availability) beginAt(now time.Duration) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.healthySince = now
-}
-
-func (a *availability) isHealthy() bool {
-	return len(a.outages) == 0 || a.outages[len(a.outages)-1].To != history.Never
-}
-
-// lastRecovery returns when the latest outage ended.
-func (a *availability) lastRecovery() time.Duration {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.healthySince
-}
-
-// HealthySince returns since when a healthy, connected majority exists, or Never if there is none.
-func (r *Env) HealthySince() time.Duration {
-	a := &r.availability
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if !a.isHealthy() {
-		return history.Never
-	}
-	return a.healthySince
-}
-
-func (a *availability) setHealthy(healthy bool, now time.Duration) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	switch {
-	case healthy == a.isHealthy():
-	case healthy:
-		a.healthySince = now
-		a.outages[len(a.outages)-1].To = now
-	default:
-		a.outages = append(a.outages, history.Span{From: now, To: history.Never})
-	}
-}
-
-// SetPaused records whether a node is paused.
-func (r *Run) SetPaused(node int, paused bool) {
-	a := &r.availability
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.nodes[node].runningSince = r.Now()
-	if paused {
-		a.nodes[node].runningSince = history.Never
-	}
-}
-
-// SetDown records that a node's process has ended, or is about to start.
-func (r *Run) SetDown(node int, down bool) {
-	a := &r.availability
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.nodes[node].downSince = 0
-	if down {
-		a.nodes[node].downSince = r.Now()
-	}
-}
-
-// SetHealthy records which nodes belong to a healthy, connected majority. There may be none.
-func (r *Run) SetHealthy(nodes []int) {
-	a := &r.availability
-	a.setHealthy(len(nodes) > 0, r.Now())
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for node := range a.nodes {
-		a.nodes[node].isOutsider = len(nodes) > 0 && !slices.Contains(nodes, node)
-	}
-}
-
-// RunningSince returns when a node was last resumed, or Never while it is paused.
-func (r *Env) RunningSince(node int) time.Duration { return r.availability.of(node).runningSince }
-
+// of returns a copy of a node's record.
 func (a *availability) of(node int) nodeAvailability {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.nodes[node]
 }
 
-// BeginBurst records that a drill overloads the cluster, until end is called.
-func (r *Run) BeginBurst() (end func()) {
-	r.burstEnd.Store(int64(history.Never))
-	return func() { r.burstEnd.Store(int64(r.Now())) }
-}
-
-// HadBurstSince reports whether a drill has overloaded the cluster at any time since then.
-func (r *Env) HadBurstSince(at time.Duration) bool { return time.Duration(r.burstEnd.Load()) > at }
-
-// LastLeader returns the node that led when a write last succeeded.
+// LastLeader returns the node that led when a write last succeeded. Before the first write, it returns node 0.
 func (r *Run) LastLeader() int {
 	a := &r.availability
 	a.mu.Lock()
@@ -181,10 +117,11 @@ func (r *Run) LastLeader() int {
 	if len(a.leaders) == 0 {
 		return 0
 	}
-	return a.leaders[len(a.leaders)-1].Nodes[0]
+	latest := a.leaders[len(a.leaders)-1]
+	return latest.Nodes[0]
 }
 
-// CommittedSince reports whether a write that began after this time has been acknowledged.
+// CommittedSince reports whether the latest acknowledged write began after the given time.
 func (r *Env) CommittedSince(at time.Duration) bool {
 	a := &r.availability
 	a.mu.Lock()
@@ -192,7 +129,8 @@ func (r *Env) CommittedSince(at time.Duration) bool {
 	return a.lastWrite.Call > at
 }
 
+// spans returns the leaders and the outages of a run that has stopped at the time end.
 func (a *availability) spans(end time.Duration) (leaders, outages []history.Span) {
-	a.setHealthy(true, end)
+	a.endOutage(end)
 	return a.leaders, a.outages
 }

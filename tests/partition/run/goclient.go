@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"dbdb/httpapi/client"
@@ -13,74 +12,34 @@ import (
 	"dbdb/tests/testkit"
 )
 
-// Link connects one Go client to the nodes, and injects faults that affect only this client.
-type Link struct {
-	Patient bool // the client serves the suite itself, so it never gives up early
-	Lossy   bool // some responses are held back, and then lost
-	Cut     atomic.Bool
-	Delay   atomic.Int64 // how long each response is delayed, as a time.Duration
+// This file creates instances of dbdb's Go client, which retries and fails over by itself. Each client connects through
+// a Link, which can inject faults. The run closes these clients when it stops.
 
-	route  atomic.Pointer[Route]
-	dials  atomic.Int64
-	silent atomic.Int64 // the connections up to this number drop their writes
-}
-
-// Route returns where a new connection to an address really goes.
-type Route func(addr string) string
-
-// reroute affects only new connections, as a TCP load balancer does. Open connections keep their destination.
-func (l *Link) reroute(to Route) { l.route.Store(&to) }
-
-// SendTo routes all new connections to one address.
-func (l *Link) SendTo(addr string) { l.reroute(func(string) string { return addr }) }
-
-// Silence makes all open connections drop their writes, like a firewall that has lost its state.
-func (l *Link) Silence() { l.silent.Store(l.dials.Load()) }
-
-type clientConn struct {
-	net.Conn
-	link *Link
-}
-
-func (c clientConn) Write(p []byte) (int, error) {
-	if c.link.Cut.Load() {
-		return 0, net.ErrClosed
-	}
-	return c.Conn.Write(p)
-}
-
-func (c clientConn) Read(p []byte) (int, error) {
-	n, err := c.Conn.Read(p)
-	time.Sleep(time.Duration(c.link.Delay.Load()))
-	if c.link.Lossy && n > 0 && OneIn(12) {
-		time.Sleep(rand.N(400 * time.Millisecond))
-		c.Close()
-		return 0, net.ErrClosed
-	}
-	return n, err
-}
-
-// NewClient returns a Go client with the world's settings, which tries the given node first.
-func (r *Env) NewClient(first int, l *Link) *client.Client {
+// NewClient returns a Go client that tries firstNode before the other nodes. Unless the link is patient, the run's
+// configuration may handicap the client: it may know only one node or only a load balancer, and it may give up early.
+func (r *Env) NewClient(firstNode int, link *Link) *client.Client {
 	cfg := client.Config{FixedEndpoints: r.World.FixedEndpoints}
 	for k := range r.Size {
-		cfg.Endpoints = append(cfg.Endpoints, r.backend.Addr((first+k)%r.Size))
+		node := (firstNode + k) % r.Size
+		cfg.Endpoints = append(cfg.Endpoints, r.backend.Addr(node))
+	}
+	if link.Patient {
+		return r.Connect(cfg, link)
 	}
 	switch {
-	case l.Patient:
 	case r.World.Balanced:
 		cfg.Endpoints = []string{cluster.BalancerAddr}
-		l.reroute(r.balance)
+		link.setRoute(r.balance)
 	case r.World.OneEndpoint:
 		cfg.Endpoints = cfg.Endpoints[:1]
 	}
-	if r.World.Impatient && !l.Patient {
+	if r.World.Impatient {
 		cfg.RetryTimeout = time.Second
 	}
-	return r.Connect(cfg, l)
+	return r.Connect(cfg, link)
 }
 
-// balance is the route of a load balancer without health checks.
+// balance imitates a load balancer without health checks: a connection to the balancer goes to a random node.
 func (r *Env) balance(addr string) string {
 	if addr != cluster.BalancerAddr {
 		return addr
@@ -89,55 +48,59 @@ func (r *Env) balance(addr string) string {
 }
 
 // NewClientAt returns a Go client that only ever uses one address.
-func (r *Env) NewClientAt(addr string, l *Link) *client.Client {
-	return r.Connect(client.Config{Endpoints: []string{addr}, FixedEndpoints: true}, l)
+func (r *Env) NewClientAt(addr string, link *Link) *client.Client {
+	return r.Connect(client.Config{Endpoints: []string{addr}, FixedEndpoints: true}, link)
 }
 
-// Connect adds the credentials and the link to a configuration, and returns its client.
-func (r *Env) Connect(cfg client.Config, l *Link) *client.Client {
-	secrets := r.backend.Credentials()
-	cfg.Token, cfg.TLS = secrets.AppToken, secrets.TLS
-	if l.Patient {
-		cfg.Token = secrets.OperatorToken // No fault revokes this token.
+// Connect returns a Go client with the caller's configuration, to which it adds the run's credentials and the link.
+func (r *Env) Connect(cfg client.Config, link *Link) *client.Client {
+	credentials := r.backend.Credentials()
+	cfg.TLS = credentials.TLS
+	cfg.Token = credentials.AppToken
+	if link.Patient {
+		cfg.Token = credentials.OperatorToken // No fault revokes this token.
 	}
 	cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
-		number := l.dials.Add(1)
+		number := link.dials.Add(1)
 		if r.isTakenOver(addr, cfg.Endpoints) {
 			addr = cluster.StrangerAddr
-		} else if route := l.route.Load(); route != nil {
-			addr = (*route)(addr)
+		} else {
+			addr = link.destination(addr)
 		}
 		conn, err := r.backend.Dial(ctx, addr)
 		if err != nil {
 			return nil, err
 		}
-		conn = testkit.DropWrites(conn, func() bool { return number <= l.silent.Load() })
-		return clientConn{conn, l}, nil
+		return link.wrap(conn, number), nil
 	}
 	c, err := client.New(cfg)
 	testkit.Must(err)
-	r.onExit(c.Close)
+	r.onStop(c.Close)
 	return c
 }
 
-// TakeOver leads the Go clients that have discovered an address to StrangerAddr instead, until undo is called.
+// TakeOver imitates another cluster that has been given a node's address. Until undo is called, a Go client that has
+// discovered addr, and dials it, reaches cluster.StrangerAddr instead.
 func (r *Run) TakeOver(addr string) (undo func()) {
 	r.takenOver.Store(&addr)
 	return func() { r.takenOver.Store(nil) }
 }
 
-// isTakenOver reports whether an address leads a client to another cluster. Configured
-// addresses are exempt, because a client rightly trusts whichever cluster responds there.
+// isTakenOver reports whether an address leads a client to another cluster. The client's configured addresses are
+// exempt, because a client rightly trusts whichever cluster responds there.
 func (r *Env) isTakenOver(addr string, configured []string) bool {
 	taken := r.takenOver.Load()
 	return taken != nil && *taken == addr && !slices.Contains(configured, addr)
 }
 
-// CallContext returns the context for one call. An impatient client cancels some calls, after any time from a
-// fraction of a round trip to seconds. Like an errgroup, it gives the error of another call as the cause.
+// CallContext returns the context for one call of a Go client. If the run has impatient clients, one in four contexts
+// expires early, with ErrSibling as its cause.
 func (r *Env) CallContext() (context.Context, context.CancelFunc) {
-	if r.World.Impatient && OneIn(4) {
-		return context.WithTimeoutCause(r.Ctx, rand.N(time.Millisecond<<rand.IntN(13)), ErrSibling)
+	expiresEarly := r.World.Impatient && OneIn(4)
+	if !expiresEarly {
+		return context.WithCancel(r.Ctx)
 	}
-	return context.WithCancel(r.Ctx)
+	// Draw the order of magnitude first, from 1 ms to 4 s, so that calls are canceled at every stage.
+	longest := time.Millisecond << rand.IntN(13)
+	return context.WithTimeoutCause(r.Ctx, rand.N(longest), ErrSibling)
 }

@@ -11,7 +11,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptrace"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -22,89 +21,135 @@ import (
 	"dbdb/tests/verdict"
 )
 
-// HTTPClient sends each write once, to one node. Unlike the Go client, it has no retries that could hide a
-// 503 for a write that took effect.
+// This file is a plain HTTP client for the workloads. It times each request, and decides what the response says about
+// the request's effect.
+
+// HTTPClient sends each write once, to one node. Unlike dbdb's Go client, it has no retries that could hide a wrong
+// response, such as a 503 for a write that took effect.
 type HTTPClient struct {
 	*Env
-	Guarantee string
-	Name      string
-	Node      int
-	Addr      string // if set, it replaces the node's
+	Guarantee string // the guarantee that an unexpected status violates
+	Name      string // the client's name in the evidence of a violation
+	Node      int    // the node that gets the requests
+	Addr      string // an address that overrides Node, or ""
 	http      *http.Client
 }
 
-// Response is the result of a raw request. Its status is 0 if no response arrived.
-type Response struct {
-	history.Op
-	Status int
-	Header http.Header
-	Body   string
-}
+// noGuarantee is the Guarantee of a client that accepts any status.
+const noGuarantee = ""
 
-// Code returns the API's error code, or "".
-func (r Response) Code() string {
-	var problem api.Problem
-	_ = json.Unmarshal([]byte(r.Body), &problem) // a success has none
-	return problem.Code
-}
-
-// Leadership names the leader and its term, or is "" if the node knew no leader.
-func (r Response) Leadership() string {
-	if r.Header.Get("Dbdb-Leader") == "" {
-		return ""
-	}
-	return r.Header.Get("Dbdb-Leader") + " in term " + r.Header.Get("Dbdb-Term")
-}
-
-// NodeTimeout exceeds the response time of a healthy node, even without a quorum.
+// NodeTimeout is longer than a healthy node takes to respond, even if the node has no quorum.
 const NodeTimeout = 6 * time.Second
 
-// NewHTTPClient returns a raw client of a node. An unexpected status violates the guarantee, unless that is "". A slow
-// world extends the timeout, because the checkers would otherwise get no response to judge.
+// NewHTTPClient returns a client of a node. The timeout applies to each request, and 0 means no timeout.
 func (r *Env) NewHTTPClient(guarantee, name string, node int, timeout time.Duration) *HTTPClient {
 	if timeout != 0 {
-		timeout += r.World.Steps(2)
+		timeout += r.World.Steps(2) // With slow links or disks, the checkers would otherwise get no response to judge.
+	}
+	dial := func(_ context.Context, _, addr string) (net.Conn, error) {
+		// net/http keeps dialing after its request has ended, so a dial needs a limit of its own.
+		ctx, cancel := context.WithTimeout(r.Ctx, cmp.Or(timeout, NodeTimeout))
+		defer cancel()
+		return r.backend.Dial(ctx, addr)
 	}
 	transport := &http.Transport{
-		DisableCompression: true, TLSClientConfig: r.backend.Credentials().TLS, TLSHandshakeTimeout: NodeTimeout,
-		DialContext: func(_ context.Context, _, addr string) (net.Conn, error) {
-			ctx, cancel := context.WithTimeout(r.Ctx, cmp.Or(timeout, NodeTimeout)) // net/http would keep dialing after its request
-			defer cancel()
-			return r.backend.Dial(ctx, addr)
-		},
+		DialContext:         dial,
+		DisableCompression:  true,
+		TLSClientConfig:     r.backend.Credentials().TLS,
+		TLSHandshakeTimeout: NodeTimeout,
 	}
-	r.onExit(transport.CloseIdleConnections)
-	return &HTTPClient{Env: r, Guarantee: guarantee, Name: name, Node: node, http: &http.Client{Transport: transport, Timeout: timeout}}
+	r.onStop(transport.CloseIdleConnections)
+	httpClient := &http.Client{Transport: transport, Timeout: timeout}
+	return &HTTPClient{Env: r, Guarantee: guarantee, Name: name, Node: node, http: httpClient}
 }
 
-func (c *HTTPClient) String() string {
-	return c.Name + " at " + cmp.Or(c.Addr, history.NodeName(c.Node))
+// Send is SendWith without extra headers.
+func (c *HTTPClient) Send(method, path, body string) Response {
+	return c.SendWith(nil, method, path, body)
 }
 
-// NextNode sends the following requests to another node.
-func (c *HTTPClient) NextNode() { c.Node = (c.Node + 1) % c.Size }
+// SendWith makes one request, and reads the whole response. It reports a violation if the status is an error that a
+// valid request must not get. After any error it pauses, so that a caller's loop does not spin.
+func (c *HTTPClient) SendWith(header http.Header, method, path, body string) Response {
+	var connected atomic.Bool
+	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}
+	ctx := httptrace.WithClientTrace(c.Ctx, trace)
 
-// Open sends a request whose response is a stream.
+	resp := Response{Op: c.beginOp(method, path)}
+	stream, err := c.Open(ctx, method, path, body, header)
+	if err == nil {
+		resp.readFrom(stream)
+	}
+	resp.Return = c.Now()
+	mayHaveWritten := connected.Load() && method != http.MethodGet
+	resp.Outcome = outcomeOf(resp.Status, mayHaveWritten)
+	if resp.Outcome == history.Succeeded {
+		return resp
+	}
+
+	if c.Guarantee != "" && !c.isAllowedError(resp) {
+		summary := fmt.Sprintf("unexpected status %d: %s", resp.Status, strings.TrimSpace(resp.Body))
+		c.Violate(verdict.WrongResult, c.Guarantee, summary, resp.Op)
+	}
+	c.Sleep(20 * time.Millisecond * time.Duration(c.World.Pace))
+	return resp
+}
+
+// outcomeOf returns what a status says about the effect of a request, according to the API's documentation.
+func outcomeOf(status int, mayHaveWritten bool) history.Outcome {
+	switch status {
+	case http.StatusOK, http.StatusNoContent, http.StatusNotModified,
+		http.StatusNotFound, http.StatusNotAcceptable, http.StatusPreconditionFailed:
+		return history.Succeeded // A missing key or a false condition is also a definite result.
+	case noResponse, http.StatusGatewayTimeout:
+		if mayHaveWritten {
+			return history.Unknown
+		}
+		return history.Failed
+	case http.StatusInternalServerError:
+		return history.Unknown
+	default:
+		return history.Failed
+	}
+}
+
+// isAllowedError reports whether faults, load or the run's configuration can explain an error for a valid request.
+func (c *HTTPClient) isAllowedError(resp Response) bool {
+	if resp.Status == noResponse || resp.Status == http.StatusGatewayTimeout {
+		return true
+	}
+	switch resp.Code() {
+	case api.QuotaExceeded.Code:
+		return c.World.Quota != 0
+	case api.OtherVersion.Code:
+		return c.World.ClusterVersion != 0
+	}
+	return resp.Status == http.StatusServiceUnavailable || resp.Status == http.StatusTooManyRequests
+}
+
+// Open sends a request, and returns as soon as the response begins. It serves for streams, such as a watch. It does not
+// judge the status, and the caller must close the body.
 func (c *HTTPClient) Open(ctx context.Context, method, path, body string, header http.Header) (*http.Response, error) {
-	secrets := c.backend.Credentials()
-	url := secrets.URL(cmp.Or(c.Addr, c.backend.Addr(c.Node))) + path
-	req, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
+	credentials := c.backend.Credentials()
+	addr := cmp.Or(c.Addr, c.backend.Addr(c.Node))
+	req, err := http.NewRequestWithContext(ctx, method, credentials.URL(addr)+path, strings.NewReader(body))
 	testkit.Must(err)
 	maps.Copy(req.Header, header)
-	if secrets.OperatorToken != "" {
-		req.Header.Set("Authorization", "Bearer "+secrets.OperatorToken)
+	if credentials.OperatorToken != "" {
+		req.Header.Set("Authorization", "Bearer "+credentials.OperatorToken)
 	}
-	finish := c.unfinished.requests.add(history.Op{Client: c.String(), Text: method + " " + path, Call: c.Now()})
+	// If the run hangs, its report lists the requests that are unfinished.
+	finish := c.unfinished.requests.add(c.beginOp(method, path))
 	resp, err := c.http.Do(req)
 	if err != nil {
 		finish()
 		return nil, err
 	}
-	resp.Body = trackedBody{resp.Body, finish}
+	resp.Body = trackedBody{ReadCloser: resp.Body, finish: finish}
 	return resp, nil
 }
 
-// trackedBody keeps a request unfinished until its response is closed.
+// trackedBody keeps a request listed as unfinished until its response is closed.
 type trackedBody struct {
 	io.ReadCloser
 	finish func()
@@ -115,73 +160,30 @@ func (b trackedBody) Close() error {
 	return b.ReadCloser.Close()
 }
 
-// Send makes one request, and records it as an operation.
-func (c *HTTPClient) Send(method, path, body string) Response {
-	return c.SendWith(nil, method, path, body)
+// beginOp returns the operation of a request that begins now.
+func (c *HTTPClient) beginOp(method, path string) history.Op {
+	return history.Op{Client: c.String(), Text: method + " " + path, Call: c.Now()}
 }
 
-// SendWith classifies the response as the API's documentation does.
-func (c *HTTPClient) SendWith(header http.Header, method, path, body string) (r Response) {
-	var sent atomic.Bool
-	ctx := httptrace.WithClientTrace(c.Ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { sent.Store(true) }})
-	r.Op = history.Op{Client: c.String(), Text: method + " " + path, Call: c.Now(), Outcome: history.Failed}
-	if resp, err := c.Open(ctx, method, path, body, header); err == nil {
-		text, err := io.ReadAll(resp.Body)
-		resp.Body.Close()
-		if err == nil {
-			r.Status, r.Header, r.Body = resp.StatusCode, resp.Header, string(text)
-		}
-	}
-	r.Return = c.Now()
-	switch r.Status {
-	case http.StatusOK, http.StatusNoContent, http.StatusNotModified, http.StatusNotFound, http.StatusNotAcceptable, http.StatusPreconditionFailed:
-		r.Outcome = history.Succeeded
-	case 0, http.StatusGatewayTimeout:
-		if sent.Load() && method != http.MethodGet {
-			r.Outcome = history.Unknown
-		}
-	case http.StatusInternalServerError:
-		r.Outcome = history.Unknown
-		fallthrough
-	default:
-		if c.Guarantee != "" && !c.mayBeRejectedWith(r) {
-			c.Violate(verdict.WrongResult, c.Guarantee, fmt.Sprintf("unexpected status %d: %s", r.Status, strings.TrimSpace(r.Body)), r.Op)
-		}
-	}
-	if r.Outcome != history.Succeeded {
-		c.Sleep(20 * time.Millisecond * time.Duration(c.World.Pace))
-	}
-	return r
+// String names the client and its target, as in "operator at node2".
+func (c *HTTPClient) String() string {
+	return c.Name + " at " + cmp.Or(c.Addr, history.NodeName(c.Node))
 }
 
-// Chart adds a response to the report's charts of latency and errors.
-func (c *HTTPClient) Chart(r Response) { c.addSample(history.Sample{Op: r.Op}) }
+// NextNode sends the following requests to the next node.
+func (c *HTTPClient) NextNode() { c.Node = (c.Node + 1) % c.Size }
 
-// mayBeRejectedWith reports whether a valid request can get this error in the run's world.
-func (c *HTTPClient) mayBeRejectedWith(r Response) bool {
-	switch r.Code() {
-	case api.QuotaExceeded.Code:
-		return c.World.Quota != 0
-	case api.OtherVersion.Code:
-		return c.World.ClusterVersion != 0
-	}
-	return r.Status == http.StatusServiceUnavailable || r.Status == http.StatusTooManyRequests
+// Status asks the node for its status. It returns the zero value if the node does not respond.
+func (c *HTTPClient) Status() api.StatusReply {
+	resp := c.Send(http.MethodGet, "/v1/status", "")
+	var status api.StatusReply
+	_ = json.Unmarshal([]byte(resp.Body), &status) // Without a response, the body is empty.
+	return status
 }
 
-// Status returns the zero value if the node does not respond.
-func (c *HTTPClient) Status() (st api.StatusReply) {
-	_ = json.Unmarshal([]byte(c.Send(http.MethodGet, "/v1/status", "").Body), &st)
-	return st
-}
-
-// Number returns the value of a header, or 0.
-func (r Response) Number(header string) uint64 {
-	n, _ := strconv.ParseUint(strings.Trim(r.Header.Get(header), `"`), 10, 64)
-	return n
-}
-
-// IdempotencyHeader is in lower case, or net/http would resend the request.
+// IdempotencyHeader names the header with which dbdb recognizes a retry. The name is in lower case on purpose: net/http
+// would recognize the canonical spelling, and would then resend the request by itself when a connection breaks.
 const IdempotencyHeader = "idempotency-key"
 
-// IdempotencyKey returns a header with a new key.
+// IdempotencyKey returns a header with a new, random idempotency key.
 func IdempotencyKey() http.Header { return http.Header{IdempotencyHeader: {rand.Text()}} }

@@ -1,8 +1,6 @@
 package run
 
 import (
-	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -11,75 +9,78 @@ import (
 	"dbdb/tests/verdict"
 )
 
-// TestFailed is the summary of a failure that no checker found.
-const TestFailed = "the test itself failed: see its output"
+// This file checks the guarantee stability: whatever the faults, no node panics, exits or logs an error. The backend
+// adds an error to the log of a node that exits unexpectedly, so the check only has to read the logs. It expects no
+// line of level ERROR, except about a disk error that the suite has injected.
 
-// WatchLogs ends the run when a node logs an error, or when the backend cannot go on.
+// WatchLogs checks the nodes' new log lines twice a second, until the faults end.
 func WatchLogs(r *Env) {
-	read := make([]int, r.Size)
+	offsets := make([]int, r.Size)
 	for r.Running() {
-		r.checkLogs(read)
+		r.checkLogs(offsets)
 		r.Sleep(500 * time.Millisecond)
 	}
 }
 
-// checkLogs checks each node's log from the offset in read, which it advances.
-func (r *Env) checkLogs(read []int) {
+// TestFailed is the summary of a failure of the suite itself, as when the backend cannot start a node.
+const TestFailed = "the test itself failed: see its output"
+
+// checkLogs checks each node's log from offsets[node], and advances that offset. It also ends a run whose test has
+// already failed.
+func (r *Env) checkLogs(offsets []int) {
 	if r.t.Failed() {
 		r.Violate(verdict.NoProgress, history.Stability, TestFailed)
 	}
 	for node := range r.Size {
-		for line := range strings.Lines(r.backend.Log(node)[read[node]:]) {
-			if !strings.HasSuffix(line, "\n") { // the rest is still being written
-				break
+		unread := r.backend.Log(node)[offsets[node]:]
+		for line := range strings.Lines(unread) {
+			if !strings.HasSuffix(line, "\n") {
+				break // The node is still writing this line.
 			}
-			read[node] += len(line)
+			offsets[node] += len(line)
 			r.Checked(history.Stability, 1)
 			r.checkHandover(node, line)
-			_, message, isError := strings.Cut(line, "level=ERROR ")
-			if isError && !strings.Contains(message, cluster.ErrInjected.Error()) {
-				summary := history.NodeName(node) + " logged an error: " + strings.TrimSpace(message)
-				kind := verdict.WrongResult
-				if strings.Contains(message, cluster.DidNotStop) {
-					kind = verdict.NoProgress
-				}
-				r.report(history.Violation{Kind: kind, Guarantee: history.Stability, Summary: summary, At: r.loggedBy(line)})
-			}
+			r.checkForError(node, line)
 		}
 	}
 }
 
-// loggedBy returns the latest time at which a line may have been logged. Timestamps are rounded down to a millisecond.
+// checkForError reports a violation if a line of a node's log is an error that the suite has not injected.
+func (r *Env) checkForError(node int, line string) {
+	_, message, isError := strings.Cut(line, "level=ERROR ")
+	if !isError || strings.Contains(message, cluster.ErrInjected.Error()) {
+		return
+	}
+	kind := verdict.WrongResult
+	if strings.Contains(message, cluster.DidNotStop) {
+		kind = verdict.NoProgress // A shutdown that hangs violates liveness, but not safety.
+	}
+	r.report(history.Violation{
+		Kind:      kind,
+		Guarantee: history.Stability,
+		Summary:   history.NodeName(node) + " logged an error: " + strings.TrimSpace(message),
+		At:        r.loggedBy(line),
+	})
+}
+
+// loggedBy returns the latest time at which a line may have been logged. The logger rounds a timestamp down to a whole
+// millisecond, so the true time can be up to a millisecond later.
 func (r *Env) loggedBy(line string) time.Duration {
-	match := cluster.LogTime.FindStringSubmatch(line)
-	if match == nil {
+	at, _, ok := r.cutTimestamp(line)
+	if !ok {
 		return r.Now()
 	}
-	logged, _ := time.Parse(time.RFC3339Nano, match[1])
-	return logged.Sub(r.begin) + time.Millisecond
+	return at + time.Millisecond
 }
 
-// logsAround merges the nodes' logs from shortly before a violation's first operation until just after it.
-func (r *Env) logsAround(v *history.Violation) (lines []string) {
-	from, end := v.At, v.End()
-	for _, o := range v.Ops {
-		from = min(from, o.Call)
+// cutTimestamp splits a log line into its time since the start of the run, and the rest. It reports whether the line
+// has a timestamp.
+func (r *Env) cutTimestamp(line string) (at time.Duration, rest string, ok bool) {
+	match := cluster.LogTime.FindStringSubmatch(line)
+	if match == nil {
+		return 0, line, false
 	}
-	for node := range r.Size {
-		at := time.Duration(0) // a line without a time inherits the previous line's time
-		for line := range strings.Lines(r.backend.Log(node)) {
-			if match := cluster.LogTime.FindStringSubmatch(line); match != nil {
-				logged, _ := time.Parse(time.RFC3339Nano, match[1])
-				at = logged.Sub(r.begin)
-				line = line[len(match[0]):]
-			} else if cluster.CrashLine.MatchString(line) { // the line before may be much older
-				at = v.At
-			}
-			if at >= max(from-3*time.Second, 0) && at <= end+time.Second {
-				lines = append(lines, fmt.Sprintf("%8.3f %s", at.Seconds(), strings.TrimSpace(line)))
-			}
-		}
-	}
-	slices.SortStableFunc(lines, func(a, b string) int { return strings.Compare(a[:8], b[:8]) })
-	return lines
+	prefix, timestamp := match[0], match[1]
+	logged, _ := time.Parse(time.RFC3339Nano, timestamp) // Package slog always writes this format.
+	return logged.Sub(r.begin), line[len(prefix):], true
 }

@@ -12,30 +12,47 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
+// These tests write into the log of a node that never runs, and then let checkLogs judge that log.
+
 // newIdleRun returns a run whose only node is not started, and the log of that node.
 func newIdleRun(t *testing.T) (*Run, *testkit.Buffer) {
-	w := cluster.World{Nodes: 1}
-	v := cluster.NewVirtual(1, w, t.TempDir(), cluster.Output{})
-	return New(t, v, Config{Seed: 1, World: w}), &v.Nodes[0].Log
+	world := cluster.World{Nodes: 1}
+	backend := cluster.NewVirtual(anySeed, world, t.TempDir(), cluster.Output{})
+	r := New(t, backend, Config{Seed: anySeed, World: world})
+	return r, &backend.Nodes[onlyNode].Log
+}
+
+func checkWholeLog(r *Run) {
+	offsets := make([]int, r.Size)
+	r.checkLogs(offsets)
 }
 
 func TestOnlyUnexpectedErrorsInALogFailARun(t *testing.T) {
-	r, buffer := newIdleRun(t)
-	log := buffer.Logger()
-	log.Warn("a warning")
-	log.Error("the disk failed", "err", cluster.ErrInjected)
-	r.checkLogs([]int{0})
-	assert.Empty(t, r.result.Violations)
-	log.Error("a surprise")
-	r.checkLogs([]int{0})
+	r, log := newIdleRun(t)
+	logger := log.Logger()
+
+	logger.Warn("a warning")
+	logger.Error("the disk failed", "err", cluster.ErrInjected)
+	checkWholeLog(r)
+	assert.Empty(t, r.result.Violations, "a warning and an injected error are both allowed")
+
+	logger.Error("a surprise")
+	checkWholeLog(r)
 	assert.Contains(t, r.result.Violation(history.Stability).Summary, "a surprise")
 }
 
+// A checker may notice the consequence of an error before checkLogs has read the error. The error must still get the
+// time of its log line, and so come first in the report.
 func TestLoggedErrorHasItsOwnTimeAndPrecedesItsConsequence(t *testing.T) {
-	r, buffer := newIdleRun(t)
-	r.result.Add(history.Violation{Guarantee: history.Progress, At: time.Hour})
-	fmt.Fprintf(buffer, "time=%s level=ERROR msg=lost\n", r.begin.Add(time.Minute).Format(time.RFC3339Nano))
-	r.checkLogs([]int{0})
+	const errorTime, consequenceTime = time.Minute, time.Hour
+	r, log := newIdleRun(t)
+	r.result.Add(history.Violation{Guarantee: history.Progress, At: consequenceTime})
+	timestamp := r.begin.Add(errorTime).Format(time.RFC3339Nano)
+	fmt.Fprintf(log, "time=%s level=ERROR msg=lost\n", timestamp)
+
+	checkWholeLog(r)
 	r.result.PutGravestFirst()
-	assert.Equal(t, time.Minute+time.Millisecond, r.result.Violations[0].At)
+
+	// Timestamps are rounded down, so checkLogs adds a millisecond.
+	assert.Equal(t, errorTime+time.Millisecond, r.result.Violations[0].At)
 }

@@ -10,15 +10,22 @@ import (
 	"dbdb/tests/testkit"
 )
 
-// This file records the nodes' states when a run makes no progress. The node that is stuck is often not the one for
-// which a client waits.
+// This file records the state of every node when a run makes no progress. A client's timeout alone says little, because
+// the node that is stuck is often not the node for which the client waits.
 
-// pollNodes asks all nodes for their status.
+// startPoll begins to ask the nodes for their states. The caller holds r.mu.
+func (r *Env) startPoll() {
+	r.polled = make(chan struct{})
+	go r.pollNodes()
+}
+
+// pollNodes adds a description of each node to the result, and then closes r.polled.
 func (r *Env) pollNodes() {
+	const timeout = 2 * time.Second
 	states := make([]string, r.Size)
 	testkit.Concurrently(r.Size, func(node int) {
-		status := r.NewHTTPClient("", "operator", node, 2*time.Second).Status()
-		states[node] = history.NodeName(node) + " " + describeNode(status)
+		operator := r.NewHTTPClient(noGuarantee, "operator", node, timeout)
+		states[node] = history.NodeName(node) + " " + describeNode(operator.Status())
 	})
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -26,7 +33,8 @@ func (r *Env) pollNodes() {
 	close(r.polled)
 }
 
-// abortAfterPoll aborts the run. If pollNodes has begun, it may finish first.
+// abortAfterPoll aborts the run. It first waits for a poll that has begun, because the abort would cancel the poll's
+// requests.
 func (r *Env) abortAfterPoll() {
 	r.mu.Lock()
 	polled := r.polled
@@ -37,29 +45,31 @@ func (r *Env) abortAfterPoll() {
 	r.abort()
 }
 
-func describeNode(st api.StatusReply) string {
+// describeNode turns a status into the rest of a sentence that begins with the node's name. The zero status stands for
+// a node that has not responded.
+func describeNode(status api.StatusReply) string {
 	switch {
-	case st.Name == "":
+	case status.Name == "":
 		return "does not respond"
-	case st.Cluster == "":
+	case status.Cluster == "":
 		return "is in no cluster"
 	}
 	text := fmt.Sprintf("is %s in term %d, log to %d, commit %d, applied %d, snapshot %d; members:",
-		st.State, st.Term, st.LastIndex, st.CommitIndex, st.AppliedIndex, st.SnapshotIndex)
-	for _, m := range st.Members {
-		text += " " + m.Name
-		if m.Role != "voter" {
-			text += fmt.Sprintf(" (%s)", m.Role)
+		status.State, status.Term, status.LastIndex, status.CommitIndex, status.AppliedIndex, status.SnapshotIndex)
+	for _, member := range status.Members {
+		text += " " + member.Name
+		if member.Role != "voter" {
+			text += fmt.Sprintf(" (%s)", member.Role)
 		}
 	}
-	if !st.Ready {
+	if !status.Ready {
 		text += "; NOT READY"
 	}
-	if len(st.CannotConnectTo) > 0 {
-		text += "; cannot connect to " + strings.Join(st.CannotConnectTo, ", ")
+	if len(status.CannotConnectTo) > 0 {
+		text += "; cannot connect to " + strings.Join(status.CannotConnectTo, ", ")
 	}
-	if st.CatchingUp != nil {
-		text += "; " + st.CatchingUp.Detail
+	if status.CatchingUp != nil {
+		text += "; " + status.CatchingUp.Detail
 	}
 	return text
 }

@@ -1,122 +1,85 @@
 package run
 
 import (
-	"cmp"
-	"encoding/json"
 	"fmt"
-	"net/http"
 	"time"
 
-	"dbdb/kvstore/api"
 	"dbdb/tests/partition/cluster"
 	"dbdb/tests/partition/history"
-	"dbdb/tests/testkit"
 	"dbdb/tests/verdict"
 )
 
-// This file checks the guarantees progress and status against the record in availability.go.
+// This file checks the guarantee progress: while a majority of the nodes is healthy and connected, the cluster serves
+// requests. The check sends no requests itself. It watches the outcomes that the workloads' HTTP clients record in
+// availability.go. It expects two things in any period of World.ProgressBound with such a majority:
+//
+//   - Some node of the majority acknowledges a write.
+//   - Some node of the majority does not reject all its reads.
 
-// CheckProgress requires the raw users' writes and reads to succeed at some node of a healthy majority.
+// CheckProgress checks the guarantee ten times a second, until the faults end.
 func CheckProgress(r *Env) {
-	a := &r.availability
-	for counted := 0; r.Running(); r.Sleep(100 * time.Millisecond) {
+	countedWrites := 0
+	for r.Running() {
+		a := &r.availability
 		a.mu.Lock()
-		healthy, since, last, writes := a.isHealthy(), a.healthySince, a.lastWrite, a.writes
+		isHealthy, healthySince := a.isHealthy(), a.healthySince
+		lastWrite, writes := a.lastWrite, a.writes
 		a.mu.Unlock()
-		r.Checked(history.Progress, writes-counted)
-		bound := cmp.Or(r.slowedWorld.Load(), &r.World).ProgressBound()
-		since = max(since, r.writesExpectedFrom())
-		if healthy && r.Overdue(max(since, r.majorityRejectsReadsSince()), bound) {
-			r.Violate(verdict.NoProgress, history.Progress, fmt.Sprintf("for %v, every node of a majority that was healthy and connected rejected all reads", bound))
+
+		r.Checked(history.Progress, writes-countedWrites)
+		countedWrites = writes
+		if isHealthy {
+			// Progress is due only since the majority has existed, and since the workloads have been sending requests.
+			dueSince := max(healthySince, r.writesExpectedFrom())
+			r.checkReadsSucceed(dueSince)
+			r.checkWritesSucceed(dueSince, lastWrite)
 		}
-		if healthy && r.Overdue(max(since, last.Return), bound) {
-			r.Violate(verdict.NoProgress, history.Progress, fmt.Sprintf("for %v, no write succeeded at any node of a majority that was healthy and connected", bound),
-				last.As("the majority's last acknowledged write"), r.Event("its clients", "still no write acknowledged"))
-		}
-		counted = writes
+		r.Sleep(100 * time.Millisecond)
 	}
 }
 
-// majorityRejectsReadsSince returns when the last node of the healthy majority began to reject all reads, or Never.
+func (r *Env) checkReadsSucceed(dueSince time.Duration) {
+	bound := r.progressBound()
+	failingSince := max(dueSince, r.majorityRejectsReadsSince())
+	if r.Overdue(failingSince, bound) {
+		const format = "for %v, every node of a majority that was healthy and connected rejected all reads"
+		r.Violate(verdict.NoProgress, history.Progress, fmt.Sprintf(format, bound))
+	}
+}
+
+func (r *Env) checkWritesSucceed(dueSince time.Duration, lastWrite history.Op) {
+	bound := r.progressBound()
+	failingSince := max(dueSince, lastWrite.Return)
+	if r.Overdue(failingSince, bound) {
+		const format = "for %v, no write succeeded at any node of a majority that was healthy and connected"
+		r.Violate(verdict.NoProgress, history.Progress, fmt.Sprintf(format, bound),
+			lastWrite.As("the majority's last acknowledged write"),
+			r.Event("its clients", "still no write acknowledged"))
+	}
+}
+
+// majorityRejectsReadsSince returns since when every node of the healthy majority has rejected all reads. It returns
+// history.Never if one of those nodes does not reject them.
 func (r *Env) majorityRejectsReadsSince() (since time.Duration) {
 	for node := range r.Size {
-		if n := r.availability.of(node); !n.isOutsider {
-			since = max(since, n.rejectsReadsSince())
+		if record := r.availability.of(node); !record.isOutsider {
+			since = max(since, record.rejectsReadsSince())
 		}
 	}
 	return since
 }
 
-// AllowSlowWorld applies the progress bound of a slower world, until undo is called.
+// AllowSlowWorld gives the cluster as much time as it would get in the configuration w, until undo is called. A fault
+// that slows all links needs that.
 func (r *Run) AllowSlowWorld(w cluster.World) (undo func()) {
 	r.slowedWorld.Store(&w)
 	return func() { r.slowedWorld.Store(nil) }
 }
 
-// PollStatus compares each node's summary, as dbdb status prints it, and its readiness with the requests sent to that node.
-func PollStatus(r *Env) {
-	statusBound := r.World.ProgressBound() // how long a node's status may contradict its clients
-	testkit.Concurrently(r.Size, func(node int) {
-		c := r.NewHTTPClient(history.Status, "operator", node, time.Second)
-		var first history.Op // the first poll since the verdict last changed
-		unready := r.Now()   // when the node was last seen to be not ready
-		for wasBad := false; r.Running(); r.Sleep(time.Second) {
-			resp := c.Send(http.MethodGet, "/v1/cluster", "")
-			var report struct {
-				Summary api.Summary
-				Ready   bool
-				Nodes   []struct {
-					Name    string
-					Answers bool
-				}
-			}
-			if resp.Outcome != history.Succeeded || json.Unmarshal([]byte(resp.Body), &report) != nil {
-				first = history.Op{}
-				unready = r.Now()
-				continue
-			}
-			polled, bad := resp.As("status → %s", report.Summary.Text), report.Summary.Level == "bad"
-			if first == (history.Op{}) || bad != wasBad {
-				first, wasBad = polled, bad
-			}
-			if !report.Ready {
-				unready = resp.Return
-			}
-			for _, peer := range report.Nodes {
-				if peer.Answers && r.wasDownSince(peer.Name, resp.Call) {
-					r.Violate(verdict.WrongResult, history.Status, "a report counted "+peer.Name+" as up, although its process had ended before the request", polled)
-				}
-			}
-			requests := r.availability.of(node)
-			expectedFrom := r.writesExpectedFrom()
-			// If a node of the quorum keeps restarting, status may rightly miss it, although requests outlast each restart.
-			lastTrouble := max(requests.lastFailure.Return, requests.lastRejectedRead, r.availability.lastRecovery())
-			r.Checked(history.Status, 1)
-			switch {
-			case !bad && r.Overdue(max(first.Return, requests.lastSuccess.Return, expectedFrom), statusBound):
-				summary := fmt.Sprintf("for %v, a node reported a working cluster while all its writes failed", statusBound)
-				r.Violate(verdict.NoProgress, history.Status, summary, requests.lastFailure, polled)
-			case r.Overdue(max(unready, requests.lastSuccess.Return, expectedFrom), statusBound):
-				summary := fmt.Sprintf("for %v, a node was ready while all its writes failed", statusBound)
-				r.Violate(verdict.NoProgress, history.Status, summary, requests.lastFailure, polled)
-			case r.Overdue(max(unready, requests.rejectsReadsSince(), expectedFrom), statusBound):
-				summary := fmt.Sprintf("for %v, a node was ready while it rejected all reads", statusBound)
-				r.Violate(verdict.NoProgress, history.Status, summary, requests.rejectedReads[0], polled)
-			case bad && r.Overdue(max(first.Return, lastTrouble, expectedFrom), statusBound):
-				summary := fmt.Sprintf("for %v, a node reported an unavailable cluster while all its requests succeeded", statusBound)
-				r.Violate(verdict.NoProgress, history.Status, summary, requests.lastSuccess, polled)
-			}
-		}
-	})
-}
-
-// wasDownSince reports whether the named node has been down from before that time until now.
-func (r *Env) wasDownSince(name string, at time.Duration) bool {
-	for node := range r.Size {
-		if history.NodeName(node) == name {
-			since := r.availability.of(node).downSince
-			return since != 0 && since < at
-		}
+// progressBound returns how long the cluster may make no progress, at the present speed of its links.
+func (r *Env) progressBound() time.Duration {
+	if slowed := r.slowedWorld.Load(); slowed != nil {
+		return slowed.ProgressBound()
 	}
-	return false
+	return r.World.ProgressBound()
 }

@@ -14,91 +14,120 @@ import (
 	"dbdb/tests/verdict"
 )
 
-// Run is one cluster under faults. Beyond the workloads' env, it has what the nemesis and the campaign need.
+// This file is the life of a run. The caller calls New, starts the nodes, and then calls Exercise, Stop and Finish.
+
+// Run is one cluster under faults. It adds control of the cluster to the Env that the workloads get.
 type Run struct {
 	*Env
 	Backend cluster.Backend
-	Virtual *cluster.Virtual // the backend, or nil if the run is in real time
+	Virtual *cluster.Virtual // the same as Backend, or nil if the run is in real time
 }
 
 // Config describes a run.
 type Config struct {
 	Seed  uint64
 	World cluster.World
-	Until string // if set, the run continues after violations, until this guarantee fails
-	// OnViolation, if set, learns at once of the first violation of each guarantee, and of any graver one.
+	// Until, if set, names a guarantee. The run then ends early only if that guarantee or progress is violated.
+	Until string
+	// OnViolation, if set, is called at once with the first violation of each guarantee, and with any graver violation.
 	OnViolation func(history.Violation)
 }
 
-// New starts the clock of a run. The nemesis starts the nodes.
-func New(t *testing.T, b cluster.Backend, c Config) *Run {
-	v, _ := b.(*cluster.Virtual)
-	e := &Env{Seed: c.Seed, World: c.World, Size: c.World.Nodes, t: t, backend: b, virtual: v, begin: time.Now(), config: c}
-	e.result = history.Result{Seed: c.Seed, World: c.World.Setup(), Checked: map[string]int{}, Reached: map[history.Limit]bool{}}
-	e.Ctx, e.abort = context.WithCancel(t.Context())
-	e.availability.nodes = make([]nodeAvailability, e.Size)
-	return &Run{Env: e, Backend: b, Virtual: v}
+// New starts the clock of a run. It starts no node.
+func New(t *testing.T, backend cluster.Backend, config Config) *Run {
+	virtual, _ := backend.(*cluster.Virtual)
+	env := &Env{
+		Seed:    config.Seed,
+		World:   config.World,
+		Size:    config.World.Nodes,
+		t:       t,
+		backend: backend,
+		virtual: virtual,
+		begin:   time.Now(),
+		config:  config,
+		result: history.Result{
+			Seed:    config.Seed,
+			World:   config.World.Setup(),
+			Checked: map[string]int{},
+			Reached: map[history.Limit]bool{},
+		},
+	}
+	env.Ctx, env.abort = context.WithCancel(t.Context())
+	env.availability.nodes = make([]nodeAvailability, env.Size)
+	return &Run{Env: env, Backend: backend, Virtual: virtual}
 }
 
-// Exercise runs the workloads while disturb injects faults. The map's keys are the names of guarantees.
-func (r *Run) Exercise(workloads map[string]func(*Env), disturb func()) {
+// Exercise runs the workloads, which are keyed by the names of their guarantees, while injectFaults runs. When
+// injectFaults returns, the workloads make their final checks, and Exercise waits for them.
+func (r *Run) Exercise(workloads map[string]func(*Env), injectFaults func()) {
 	if r.World.Runs(history.Backups) {
 		r.RestoreTarget = r.Backend.StartOtherCluster()
 	}
-	if _, err := r.NewClient(0, &Link{Patient: true}).Set(r.Ctx, LastingKey, ""); err != nil {
-		r.Violate(verdict.NoProgress, history.Progress, "a healthy cluster did not accept the initial state: "+err.Error())
+	c := r.NewClient(0, &Link{Patient: true})
+	_, err := c.Set(r.Ctx, LastingKey, "")
+	if err != nil {
+		summary := "a healthy cluster did not accept the initial state: " + err.Error()
+		r.Violate(verdict.NoProgress, history.Progress, summary)
 		return
 	}
 	r.availability.beginAt(r.Now())
-	var started sync.WaitGroup
-	defer started.Wait()
-	defer r.abortAfterPoll() // in case disturb ends the test
+
+	var running sync.WaitGroup
+	// If injectFaults ends the test with t.Fatal or t.Skip, these deferred calls still stop the workloads.
+	defer running.Wait()
+	defer r.abortAfterPoll()
 	for _, g := range history.Guarantees() {
-		isPossible := r.Virtual != nil || !g.VirtualOnly
 		workload := workloads[g.Name]
-		if workload != nil && isPossible && r.World.Runs(g.Name) {
-			started.Go(func() {
-				finish := r.unfinished.workloads.add(g.Name)
-				defer finish()
-				workload(r.Env)
-			})
+		if workload == nil || !r.shouldExercise(g) {
+			continue
 		}
+		running.Go(func() {
+			finish := r.unfinished.workloads.add(g.Name)
+			defer finish()
+			workload(r.Env)
+		})
 	}
-	disturb()
-	r.over.Store(true)
+	injectFaults()
+	r.faultsEnded.Store(true)
+
 	timeout := time.AfterFunc(2*r.World.RecoveryBound(), r.reportUnfinished)
 	defer timeout.Stop()
-	started.Wait()
+	running.Wait()
 }
 
-// Stop ends the run, and closes its clients.
+// shouldExercise reports whether both the backend and the world allow the workload of a guarantee.
+func (r *Run) shouldExercise(g history.Guarantee) bool {
+	if g.VirtualOnly && !r.IsVirtual() {
+		return false
+	}
+	return r.World.Runs(g.Name)
+}
+
+// Stop checks the nodes' logs one last time, ends the run, and closes its clients.
 func (r *Run) Stop() {
-	r.checkLogs(make([]int, r.Size))
+	fromStart := make([]int, r.Size)
+	r.checkLogs(fromStart)
 	r.abortAfterPoll()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, cleanup := range r.cleanups {
 		cleanup()
 	}
-	r.result.Duration = max(r.Now(), time.Second)
+	r.result.Duration = max(r.Now(), time.Second) // The charts divide by the duration.
 }
 
-// Finish completes the result of a run that has stopped.
+// Finish checks the recorded reads and writes against the model, and returns the result. The run must have stopped.
 func (r *Run) Finish() history.Result {
 	result := r.result
 	result.Buckets = history.Summarize(r.samples, result.Duration)
 	result.Leaders, result.Outages = r.availability.spans(result.Duration)
-	rank := func(v history.Violation) int {
-		if v.Guarantee == history.Progress {
-			return -1 // A cluster that is stuck explains why keys do not expire, or watches lag.
-		}
-		return slices.IndexFunc(history.Guarantees(), func(g history.Guarantee) bool { return g.Name == v.Guarantee })
-	}
-	slices.SortFunc(result.Violations, func(a, b history.Violation) int { return rank(a) - rank(b) })
-	// The model's violations come first, because they name the operations at which things began to go wrong.
-	others := result.Violations
+
+	// Among equally grave violations, those of the model come first, because they name the operations at which things
+	// began to go wrong.
+	reported := result.Violations
+	slices.SortFunc(reported, func(a, b history.Violation) int { return rank(a) - rank(b) })
 	result.Violations = r.Recorded.Check()
-	for _, v := range others {
+	for _, v := range reported {
 		result.Add(v)
 	}
 	for k := range result.Violations {
@@ -109,27 +138,26 @@ func (r *Run) Finish() history.Result {
 	return result
 }
 
-// AddLeak reports the goroutines that have outlived a stopped run.
-func (r *Run) AddLeak(stacks string) {
-	const summary = "goroutines were left after all nodes and clients had stopped"
-	r.result.Add(history.Violation{Kind: verdict.NoProgress, Guarantee: history.Stability, Summary: summary, At: r.result.Duration, Stacks: stacks})
+// rank orders violations as the report orders their guarantees, except that progress comes first. A cluster that is
+// stuck explains why keys do not expire, or why watches lag.
+func rank(v history.Violation) int {
+	if v.Guarantee == history.Progress {
+		return -1
+	}
+	return slices.IndexFunc(history.Guarantees(), func(g history.Guarantee) bool { return g.Name == v.Guarantee })
 }
 
-// AddFault records a fault that has just ended.
-func (r *Run) AddFault(name string, nodes []int, begin time.Duration) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.result.Faults = append(r.result.Faults, history.Span{Name: name, Nodes: nodes, From: begin, To: r.Now()})
-}
-
-// IsEnding reports whether a violation will soon abort the run.
-func (r *Run) IsEnding() bool { return r.ending.Load() }
-
-// ShowProgress prints a line after each interval, until the faults end.
+// ShowProgress prints a line after each interval, until the faults end. A run in real time would otherwise be silent
+// for minutes.
 func (r *Run) ShowProgress(interval time.Duration) {
-	for r.Sleep(interval); r.Running(); r.Sleep(interval) {
+	for {
+		r.Sleep(interval)
+		if !r.Running() {
+			return
+		}
 		r.mu.Lock()
-		fmt.Fprintf(os.Stderr, "processes: %.0f s, %d faults, %d operations\n", r.Now().Seconds(), len(r.result.Faults), len(r.samples))
+		faults, operations := len(r.result.Faults), len(r.samples)
 		r.mu.Unlock()
+		fmt.Fprintf(os.Stderr, "processes: %.0f s, %d faults, %d operations\n", r.Now().Seconds(), faults, operations)
 	}
 }

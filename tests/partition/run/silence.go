@@ -7,50 +7,40 @@ import (
 	"dbdb/tests/partition/history"
 )
 
-// This file lets the nemesis stop the workloads for a while. Steady writes would hide a node that is stuck, because
-// the next entry or the next snapshot frees it. The time limits of progress and status do not run meanwhile.
+// This file lets a fault stop the workloads for a while, which is called a silence. Steady writes would hide a node that
+// is stuck, because the next entry or the next snapshot frees the node.
+//
+// The checkers of progress and status require writes to succeed within a time limit. Nobody writes during a silence, so
+// this file also tells those checkers from when to count.
 
+// silence says whether the workloads are stopped. The zero value lets them run.
 type silence struct {
 	mu sync.Mutex
-	// ended is nil unless the workloads are silent. It is closed when they may continue.
+	// ended is nil unless the workloads are stopped. It is closed when they may continue.
 	ended chan struct{}
-	// writesExpectedFrom is when those time limits began, or Never while the workloads are silent.
+	// writesExpectedFrom is the earliest time from which a time limit may count, or history.Never during a silence.
 	writesExpectedFrom time.Duration
 }
 
-// SetSilent stops or resumes the workloads. Each of them first finishes what it is doing.
+// SetSilent stops or resumes the workloads. It does not wait for them: each workload first finishes its operation.
 func (r *Run) SetSilent(isSilent bool) {
 	s := &r.silence
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	wasSilent := s.ended != nil
 	switch {
-	case isSilent && s.ended == nil:
+	case isSilent && !wasSilent:
 		s.ended = make(chan struct{})
 		s.writesExpectedFrom = history.Never
-	case !isSilent && s.ended != nil:
+	case !isSilent && wasSilent:
 		close(s.ended)
 		s.ended = nil
 		s.writesExpectedFrom = r.Now()
 	}
 }
 
-// RestartTimeLimits begins the time limits of progress and status anew, because a further fault has interrupted a recovery.
-func (r *Run) RestartTimeLimits() {
-	s := &r.silence
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.writesExpectedFrom = max(s.writesExpectedFrom, r.Now())
-}
-
-func (r *Env) writesExpectedFrom() time.Duration {
-	s := &r.silence
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.writesExpectedFrom
-}
-
-// AwaitSilenceEnd waits while the workloads are stopped. A workload that writes must call it, or Think, between
-// its operations.
+// AwaitSilenceEnd waits while the workloads are stopped. A workload that writes must call it between its operations,
+// either directly or through Think.
 func (r *Env) AwaitSilenceEnd() {
 	s := &r.silence
 	s.mu.Lock()
@@ -63,4 +53,20 @@ func (r *Env) AwaitSilenceEnd() {
 	case <-ended:
 	case <-r.Ctx.Done():
 	}
+}
+
+// RestartTimeLimits makes the checkers of progress and status count from now. A fault that interrupts the recovery from
+// another fault calls it, because the cluster must then recover anew.
+func (r *Run) RestartTimeLimits() {
+	s := &r.silence
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.writesExpectedFrom = max(s.writesExpectedFrom, r.Now()) // During a silence, the time stays at history.Never.
+}
+
+func (r *Env) writesExpectedFrom() time.Duration {
+	s := &r.silence
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.writesExpectedFrom
 }

@@ -7,39 +7,65 @@ import (
 	"time"
 )
 
-// stalls tracks how long the test machine itself has stood still. That never happens in virtual time.
+// This file keeps a slow test machine from failing a run on real processes. If the machine's timers or its disk stall,
+// the nodes miss their time limits through no fault of their own. So the run measures such stalls, and extends its
+// limits. In virtual time, nothing is measured, and every limit is exact.
+
+// stalls is what MeasureStalls has found.
 type stalls struct {
-	longest  atomic.Int64
-	probeDue atomic.Pointer[time.Time] // when the current probe should end
+	longest  atomic.Int64              // the longest stall that has ended, as a time.Duration
+	probeDue atomic.Pointer[time.Time] // when the current probe should end, or nil if there is no probe
 }
 
-// Overdue reports whether a bound has passed. It extends the bound if the test machine has stalled.
+// Overdue reports whether more than bound has passed since the given time of the run. It extends the bound by twice the
+// longest stall of the test machine.
 func (r *Env) Overdue(since, bound time.Duration) bool {
 	elapsed := r.Now() - since
-	// The probe may still be stuck, or not have run yet since the machine woke up.
-	var ongoing time.Duration
-	if due := r.stalls.probeDue.Load(); due != nil {
-		ongoing = time.Since(*due)
-	}
-	return elapsed > bound+2*max(ongoing, time.Duration(r.stalls.longest.Load()))
+	return elapsed > bound+2*r.stalls.longestSoFar()
 }
 
-// MeasureStalls tracks the longest time for which this machine's timers or disk did not respond.
+// longestSoFar includes a stall that MeasureStalls has not recorded yet. The probe may still be stuck, or may not have
+// been scheduled since the machine woke up.
+func (s *stalls) longestSoFar() time.Duration {
+	var ongoing time.Duration
+	if due := s.probeDue.Load(); due != nil {
+		ongoing = time.Since(*due)
+	}
+	return max(ongoing, time.Duration(s.longest.Load()))
+}
+
+// MeasureStalls probes the machine until the run ends. A probe sleeps, and then writes and syncs a file in dir. Whatever
+// time it takes beyond its sleep is a stall.
 func (r *Run) MeasureStalls(dir string) {
-	const interval = 100 * time.Millisecond
+	const (
+		interval = 100 * time.Millisecond
+		pageSize = 4096
+	)
 	file, err := os.Create(filepath.Join(dir, "standstill"))
 	if err != nil {
-		return
+		return // Without measurements, the limits are simply not extended.
 	}
 	defer file.Close()
-	defer r.stalls.probeDue.Store(nil)
-	for page := make([]byte, 4096); r.Ctx.Err() == nil; {
+	s := &r.stalls
+	defer s.probeDue.Store(nil)
+
+	page := make([]byte, pageSize)
+	for r.Ctx.Err() == nil {
 		due := time.Now().Add(interval)
-		r.stalls.probeDue.Store(&due)
+		s.probeDue.Store(&due)
 		time.Sleep(interval)
-		if _, err := file.WriteAt(page, 0); err == nil && file.Sync() == nil {
-			longest := &r.stalls.longest
-			longest.Store(max(longest.Load(), int64(time.Since(due))))
+		if err := writeDurably(file, page); err != nil {
+			continue // A failed write says nothing about the disk's speed.
 		}
+		stall := time.Since(due)
+		s.longest.Store(max(s.longest.Load(), int64(stall)))
 	}
+}
+
+// writeDurably overwrites the beginning of a file, and waits until the data is on the disk.
+func writeDurably(file *os.File, data []byte) error {
+	if _, err := file.WriteAt(data, 0); err != nil {
+		return err
+	}
+	return file.Sync()
 }

@@ -12,15 +12,89 @@ import (
 	"dbdb/tests/verdict"
 )
 
-// This file explains a run whose clients hang.
+// This file reports a run whose workloads do not finish, although all faults are healed. A bare timeout would leave the
+// reader guessing, so the report says which workloads hang, in which requests, and where their goroutines wait.
 
-// unfinished has the workloads and the raw requests that have begun, but not ended.
+// unfinished lists what has begun, but not ended.
 type unfinished struct {
-	workloads ongoing[string]
-	requests  ongoing[history.Op]
+	workloads ongoing[string]     // by the names of their guarantees
+	requests  ongoing[history.Op] // of all HTTPClients
 }
 
-// ongoing is a list of activities, oldest first.
+// reportUnfinished reports the workloads that are still running as a violation of progress.
+func (r *Env) reportUnfinished() {
+	now := r.Now()
+	workloads := r.unfinished.workloads.all()
+	slices.Sort(workloads)
+	stacks := Stacks()
+
+	// The terminal shows only the last operations. The oldest request is the likeliest cause, so it must come last.
+	calls := r.goClientCalls(stacks)
+	requests := r.unfinished.requests.all()
+	slices.Reverse(requests)
+	hanging := slices.Concat(calls, requests)
+	for k := range hanging {
+		hanging[k].Return = history.Never
+		hanging[k].Outcome = history.Hanging
+	}
+
+	const summary = "the clients did not finish after all faults were healed. These workloads hang: "
+	r.report(history.Violation{
+		Kind:      verdict.NoProgress,
+		Guarantee: history.Progress,
+		Summary:   summary + strings.Join(workloads, ", "),
+		At:        now,
+		Ops:       hanging,
+		Stacks:    relevantStacks(stacks),
+	})
+}
+
+// clientCall matches the place in a stack at which the suite calls the Go client. Each frame takes two lines, and the
+// callee comes before its caller.
+var clientCall = regexp.MustCompile(`(?m)` +
+	`^dbdb/httpapi/(client\.\S+)\(.*\n` + // the client's function, which is captured
+	`.*\n` + // its file and line
+	`dbdb/tests/partition/.*\n` + // the suite's function
+	`\t.*/(\S+\.go:\d+)`) // its file and line, which are captured
+
+// goClientCalls returns an operation for each call of the Go client that is in progress. Workloads call the Go client
+// directly, so only the stacks show these calls.
+func (r *Env) goClientCalls(stacks []string) (calls []history.Op) {
+	for _, stack := range stacks {
+		if match := clientCall.FindStringSubmatch(stack); match != nil {
+			function, callerLine := match[1], match[2]
+			calls = append(calls, r.Event("Go client", "%s, called at %s", function, callerLine))
+		}
+	}
+	return calls
+}
+
+// relevantStacks returns the stacks of the nodes' HTTP handlers, followed by the stacks of the workloads.
+func relevantStacks(stacks []string) string {
+	var handlers, workloads []string
+	for _, stack := range stacks {
+		switch {
+		case strings.Contains(stack, "dbdb/httpapi.(*Server).ServeHTTP"):
+			handlers = append(handlers, stack)
+		case strings.Contains(stack, "dbdb/tests/partition/workload."):
+			workloads = append(workloads, stack)
+		}
+	}
+	return strings.Join(slices.Concat(handlers, workloads), "\n\n")
+}
+
+// Stacks returns the stack of each goroutine in this process.
+func Stacks() []string {
+	const (
+		maxBytes      = 16 << 20
+		allGoroutines = true
+	)
+	buffer := make([]byte, maxBytes)
+	n := runtime.Stack(buffer, allGoroutines)
+	return strings.Split(string(buffer[:n]), "\n\n")
+}
+
+// ongoing is a list of activities that is safe for concurrent use.
 type ongoing[T any] struct {
 	mu    sync.Mutex
 	items list.List
@@ -38,6 +112,7 @@ func (o *ongoing[T]) add(item T) (finish func()) {
 	}
 }
 
+// all returns the items in the list, oldest first.
 func (o *ongoing[T]) all() (items []T) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -45,43 +120,4 @@ func (o *ongoing[T]) all() (items []T) {
 		items = append(items, e.Value.(T))
 	}
 	return items
-}
-
-// clientCall matches the two frames in which the suite calls the Go client. It captures the method and the caller's line.
-var clientCall = regexp.MustCompile(`(?m)^dbdb/httpapi/(client\.\S+)\(.*\n.*\ndbdb/tests/partition/.*\n\t.*/(\S+\.go:\d+)`)
-
-// reportUnfinished names the workloads that hang, and their requests. Workloads call the Go client directly, so
-// only the stacks show those calls.
-func (r *Env) reportUnfinished() {
-	v := history.Violation{Kind: verdict.NoProgress, Guarantee: history.Progress, At: r.Now()}
-	workloads := r.unfinished.workloads.all()
-	slices.Sort(workloads)
-	v.Summary = "the clients did not finish after all faults were healed. These workloads hang: " + strings.Join(workloads, ", ")
-	var handlers, callers []string
-	for _, stack := range Stacks() {
-		if strings.Contains(stack, "dbdb/httpapi.(*Server).ServeHTTP") {
-			handlers = append(handlers, stack)
-		} else if strings.Contains(stack, "dbdb/tests/partition/workload.") {
-			callers = append(callers, stack)
-		}
-		if call := clientCall.FindStringSubmatch(stack); call != nil {
-			v.Ops = append(v.Ops, r.Event("Go client", "%s, called at %s", call[1], call[2]))
-		}
-	}
-	v.Stacks = strings.Join(append(handlers, callers...), "\n\n")
-	requests := r.unfinished.requests.all()
-	slices.Reverse(requests) // The terminal shows only the last operations, and the oldest request is the likeliest cause.
-	v.Ops = append(v.Ops, requests...)
-	for k := range v.Ops {
-		v.Ops[k].Return = history.Never
-		v.Ops[k].Outcome = history.Hanging
-	}
-	r.report(v)
-}
-
-// Stacks returns the stack of each goroutine.
-func Stacks() []string {
-	all := make([]byte, 16<<20)
-	all = all[:runtime.Stack(all, true)]
-	return strings.Split(string(all), "\n\n")
 }

@@ -1,0 +1,91 @@
+package run
+
+import (
+	"math/rand/v2"
+	"net"
+	"sync/atomic"
+	"time"
+
+	"dbdb/tests/testkit"
+)
+
+// This file injects faults between one Go client and the cluster. The faults between nodes never affect a client's
+// connections, so only a Link can lose a response whose write has taken effect, or cut off the holder of a lock.
+
+// Link stands between one Go client and the nodes. The zero value injects no fault.
+type Link struct {
+	// Patient exempts the client from the handicaps that a run may give its clients. A patient client keeps all its
+	// endpoints, retries for the usual time, and has a token that no fault revokes.
+	Patient bool
+	// Lossy makes the link hold some responses back, and then break their connections.
+	Lossy bool
+	// Cut makes every write to a connection fail, for as long as it is set.
+	Cut atomic.Bool
+	// Delay is a time.Duration that is added to each read from a connection.
+	Delay atomic.Int64
+
+	route atomic.Pointer[route] // nil unless connections are redirected
+	// The link numbers its connections from 1. Those up to silentUpTo drop their writes.
+	dials      atomic.Int64
+	silentUpTo atomic.Int64
+}
+
+// A route returns where a new connection to addr really goes.
+type route func(addr string) string
+
+// SendTo redirects all new connections to one address. Open connections keep their destination, as they do behind a TCP
+// load balancer.
+func (l *Link) SendTo(addr string) {
+	l.setRoute(func(string) string { return addr })
+}
+
+func (l *Link) setRoute(to route) { l.route.Store(&to) }
+
+// destination returns where a new connection to addr goes.
+func (l *Link) destination(addr string) string {
+	if redirect := l.route.Load(); redirect != nil {
+		return (*redirect)(addr)
+	}
+	return addr
+}
+
+// Silence makes all open connections drop their writes without an error, like a firewall that has lost its state.
+// New connections work.
+func (l *Link) Silence() { l.silentUpTo.Store(l.dials.Load()) }
+
+// wrap subjects the link's connection with the given number to the link's faults.
+func (l *Link) wrap(conn net.Conn, number int64) net.Conn {
+	isSilent := func() bool { return number <= l.silentUpTo.Load() }
+	return linkConn{Conn: testkit.DropWrites(conn, isSilent), link: l}
+}
+
+// linkConn applies Cut, Delay and Lossy to a connection.
+type linkConn struct {
+	net.Conn
+	link *Link
+}
+
+func (c linkConn) Write(p []byte) (int, error) {
+	if c.link.Cut.Load() {
+		return 0, net.ErrClosed
+	}
+	return c.Conn.Write(p)
+}
+
+// A lossy link loses one in lossOdds reads. It first holds the data for up to longestHold, so that other clients can
+// write before this client retries.
+const (
+	lossOdds    = 12
+	longestHold = 400 * time.Millisecond
+)
+
+func (c linkConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	time.Sleep(time.Duration(c.link.Delay.Load()))
+	if c.link.Lossy && n > 0 && OneIn(lossOdds) {
+		time.Sleep(rand.N(longestHold))
+		c.Close()
+		return 0, net.ErrClosed
+	}
+	return n, err
+}
