@@ -146,3 +146,17 @@ func TestSelectMessages(t *testing.T) {
 	assert.Equal(t, "none\n", s.Messages())
 	assert.Nil(t, s.Finish())
 }
+
+func TestClientOfALeaderIsNotToldThatItAskedAFollower(t *testing.T) {
+	s, _ := newTestStage(t, StageOptions{Voters: 3})
+	s.Timeout(1)
+	s.Settle()
+	s.Transfer(1, 2) // A leader accepts no write during a transfer.
+
+	s.Set(1, "x", "1")
+	s.Set(3, "x", "2")
+
+	clients := s.Clients()
+	assert.Equal(t, "n1 could not accept it", clients[0].Detail)
+	assert.Equal(t, "n3 was not the leader", clients[1].Detail)
+}

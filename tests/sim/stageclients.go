@@ -39,6 +39,8 @@ type stageClient struct {
 	generation uint64
 	// wasDown is set if the server was down, so that the client could not connect.
 	wasDown bool
+	// wasLeader is set if the server was a leader when the request arrived.
+	wasLeader bool
 }
 
 // Clients returns the state of each client, in the order of their requests.
@@ -79,6 +81,15 @@ func (c stageClient) request(isRetry bool) string {
 	return choose(isRetry, "retry ", "write ") + op.key + "=" + op.value + number
 }
 
+// whyRejected says why the server has rejected a write or a renewal. A leader can reject one too, for example while it
+// transfers its leadership.
+func (c stageClient) whyRejected() string {
+	if c.wasLeader {
+		return "could not accept it"
+	}
+	return "was not the leader"
+}
+
 // outcome returns what the client knows, and the text for ClientState.Detail.
 func (c stageClient) outcome() (outcome ClientOutcome, detail string) {
 	op := c.op
@@ -89,7 +100,7 @@ func (c stageClient) outcome() (outcome ClientOutcome, detail string) {
 	case op.outcome == outcomeRejected && op.kind == opGet:
 		return Rejected, "no leader confirmed it"
 	case op.outcome == outcomeRejected:
-		return Rejected, server + " was not the leader"
+		return Rejected, server + " " + c.whyRejected()
 	case op.outcome == outcomeDone && op.kind == opGet:
 		return Acknowledged, choose(op.value == "", "no value", op.key+"="+op.value)
 	case op.outcome == outcomeDone:

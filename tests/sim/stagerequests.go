@@ -60,6 +60,7 @@ func (s *Stage) Open(n int) {
 func (s *Stage) sendClientRequest(op *operation) {
 	n := op.node
 	client := stageClient{op: op, generation: n.generation, wasDown: !n.up}
+	client.wasLeader = n.up && n.replica.Raft().Status().State == raft.Leader
 	isRetry := slices.ContainsFunc(s.clients, client.hasSameRequest)
 	s.clients = append(s.clients, client)
 

@@ -92,6 +92,6 @@ var rulePhrases = map[raft.Rule]string{
 	// These rules confirm reads.
 	raft.RuleReadWaits:     "delays the read: nothing of its term is committed",
 	raft.RuleReadRound:     "asks the members whether it still leads, for reads at %n",
-	raft.RuleReadConfirmed: "still leads: reads may be served from %n on",
+	raft.RuleReadConfirmed: "counts itself as confirmed: reads may be served from %n on",
 	raft.RuleReadAtOnce:    "is a majority with %p, whose reads may be served from %n on",
 }
