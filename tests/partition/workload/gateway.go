@@ -1,5 +1,12 @@
 package workload
 
+// This file checks the Go client's errors when an HTTP gateway stands between the client and a node. The client makes
+// two promises:
+//
+//   - An error never says that an applied write had no effect, whatever the gateway responds.
+//   - A write that waits long for its first attempt gets a new position. A position is a log index that was committed
+//     before that attempt (see doc.go). The cluster may reject an old position, and the outcome is then unknown.
+
 import (
 	"context"
 	"fmt"
@@ -17,19 +24,26 @@ import (
 	"dbdb/tests/verdict"
 )
 
-// gatewayUser is a Go client that reaches one node through an HTTP gateway.
+const (
+	gatewayKey = "gateway"
+	// positionAge is just above the age at which the client replaces the position of an unsent write.
+	positionAge = 2500 * time.Millisecond
+)
+
+// A gatewayUser writes one key through the gateway.
 type gatewayUser struct {
 	*run.Env
-	client    *client.Client
-	inspector *run.HTTPClient // bypasses the gateway
+	client    *client.Client  // knows only the gateway's address
+	inspector *run.HTTPClient // talks directly to the node behind the gateway
 }
 
-const gatewayKey = "gateway"
-
-// useGateway writes through a gateway that loses responses, or is down for a while.
+// useGateway checks one of the two promises in each round, with the gateway in front of the next node.
 func useGateway(r *run.Env) {
-	u := gatewayUser{Env: r, inspector: r.NewHTTPClient(history.Errors, "inspector", 0, time.Second)}
-	u.client = r.NewClientAt(cluster.GatewayAddr, &run.Link{Patient: true})
+	u := gatewayUser{
+		Env:       r,
+		inspector: r.NewHTTPClient(history.Errors, "inspector", 0, time.Second),
+		client:    r.NewClientAt(cluster.GatewayAddr, &run.Link{Patient: true}),
+	}
 	for round := 0; r.Running(); round++ {
 		u.inspector.NextNode()
 		if run.OneIn(2) {
@@ -41,76 +55,89 @@ func useGateway(r *run.Env) {
 	}
 }
 
-func (u gatewayUser) openGateway(intercept func(*http.Response)) (stop func()) {
-	return u.StartGateway(u.inspector.Node, intercept)
-}
-
-func (u gatewayUser) set(value string, timeout time.Duration) history.Op {
-	ctx, cancel := context.WithTimeoutCause(u.Ctx, timeout, run.ErrSibling)
-	defer cancel()
-	o := u.Record("gateway user", func() error {
-		_, err := u.client.Set(ctx, gatewayKey, value)
-		return err
-	})
-	return o.As("set %s to %q", gatewayKey, value)
-}
-
-// loseResponses has the gateway pass a write on, and then respond with a 503 that resembles a node's.
+// loseResponses has the gateway pass writes on, but replace each response with a 503 that resembles a node's. A node's
+// 503 means that the write had no effect. The client must not draw that conclusion from the gateway's 503.
 func (u gatewayUser) loseResponses(value string) {
+	const body = `{"code":"upstream_reset","detail":"try again"}`
 	contentType := "application/json"
 	if run.OneIn(2) {
 		contentType = "application/problem+json"
 	}
-	stop := u.openGateway(func(resp *http.Response) {
+	stopGateway := u.startGateway(func(resp *http.Response) {
 		if resp.Request.Method != http.MethodGet {
 			clear(resp.Header)
-			cluster.ReplaceResponse(resp, http.StatusServiceUnavailable, contentType, `{"code":"upstream_reset","detail":"try again"}`)
+			cluster.ReplaceResponse(resp, http.StatusServiceUnavailable, contentType, body)
 		}
 	})
-	defer stop()
+	defer stopGateway()
+
 	write := u.set(value, rand.N(time.Second))
-	read := u.inspector.Send(http.MethodGet, "/v1/kv/"+gatewayKey, "")
+	read := u.inspector.Send(http.MethodGet, keyPath(gatewayKey), "")
 	if read.Outcome != history.Succeeded {
 		return
 	}
+
 	u.Checked(history.Errors, 1)
 	if write.Outcome == history.Failed && read.Body == value {
-		u.Violate(verdict.WrongResult, history.Errors, "a write was applied, and its error says that it had no effect", write, read.As("get → %q", read.Body))
+		summary := "a write was applied, and its error says that it had no effect"
+		u.Violate(verdict.WrongResult, history.Errors, summary, write, read.As("get → %q", read.Body))
 	}
 }
 
-// positionAge is just above the age at which the client replaces the position of an unsent write.
-const positionAge = 2500 * time.Millisecond
-
-// writeWhileOffline begins a write while the gateway is down. The cluster may evict many results meanwhile, so the
-// write needs a new position. The check inspects the header, not the outcome, because a cluster that remembers few
-// writes may reject even a new position.
+// writeWhileOffline begins a write while the gateway is down. Meanwhile, the inspector commits a delete. When the
+// gateway is back, the write must arrive with a position that is no older than that delete.
+//
+// The check inspects the request's header and not its outcome, because a cluster that remembers few writes may reject
+// even a new position.
 func (u gatewayUser) writeWhileOffline() {
-	stop := u.openGateway(func(*http.Response) {})
-	u.set("online", time.Second) // gives the client a position
-	stop()
-	u.Sleep(200 * time.Millisecond) // until the client has seen its connections close, even if it is interrupted
+	// A first write gives the client a position, which then grows old.
+	stopGateway := u.startGateway(func(*http.Response) {})
+	u.set("online", time.Second)
+	stopGateway()
+	u.Sleep(200 * time.Millisecond) // The client must see its connections close, even if its goroutines are delayed.
+
 	written := make(chan history.Op)
 	go func() { written <- u.set("offline", positionAge+2*time.Second) }()
-	other := u.inspector.Send(http.MethodDelete, "/v1/kv/"+gatewayKey, "")
+	deleted := u.inspector.Send(http.MethodDelete, keyPath(gatewayKey), "")
 	u.Sleep(positionAge)
 
-	var position atomic.Uint64
-	stop = u.openGateway(func(resp *http.Response) {
-		_, index, _ := strings.Cut(resp.Request.Header.Get("Dbdb-Position"), "-")
-		if n, err := strconv.ParseUint(index, 10, 64); err == nil {
-			position.Store(n)
+	var sentPosition atomic.Uint64
+	stopGateway = u.startGateway(func(resp *http.Response) {
+		_, index, _ := strings.Cut(resp.Request.Header.Get("Dbdb-Position"), "-") // The header is CLUSTER-INDEX.
+		if position, err := strconv.ParseUint(index, 10, 64); err == nil {
+			sentPosition.Store(position)
 		}
 	})
-	defer stop()
+	defer stopGateway()
 	write := <-written
-	otherIndex, err := strconv.ParseUint(other.Header.Get("Dbdb-Index"), 10, 64)
-	if err != nil || position.Load() == 0 {
-		return
+
+	deleteIndex, err := strconv.ParseUint(deleted.Header.Get("Dbdb-Index"), 10, 64)
+	if err != nil || sentPosition.Load() == 0 {
+		return // A fault has kept the delete or the write from getting a response.
 	}
 	u.Checked(history.Errors, 1)
-	if position.Load() < otherIndex {
-		u.Violate(verdict.WrongResult, history.Errors, "a write was first sent with an outdated position, which risks an unknown outcome",
-			other.As("delete → index %d", otherIndex), write.As("set, at position %d", position.Load()))
+	if sentPosition.Load() < deleteIndex {
+		summary := "a write was first sent with an outdated position, which risks an unknown outcome"
+		u.Violate(verdict.WrongResult, history.Errors, summary,
+			deleted.As("delete → index %d", deleteIndex),
+			write.As("set, at position %d", sentPosition.Load()))
 	}
+}
+
+// startGateway starts the gateway in front of the inspector's node. The gateway calls intercept with each response of
+// the node, and intercept may change that response.
+func (u gatewayUser) startGateway(intercept func(*http.Response)) (stop func()) {
+	return u.StartGateway(u.inspector.Node, intercept)
+}
+
+// set writes a value through the gateway. The result's Outcome is what the client's error claims about the write.
+func (u gatewayUser) set(value string, timeout time.Duration) history.Op {
+	// The timeout has the error of another call as its cause, as in an errgroup. The client must not return that error.
+	ctx, cancel := context.WithTimeoutCause(u.Ctx, timeout, run.ErrSibling)
+	defer cancel()
+	op := u.Record("gateway user", func() error {
+		_, err := u.client.Set(ctx, gatewayKey, value)
+		return err
+	})
+	return op.As("set %s to %q", gatewayKey, value)
 }

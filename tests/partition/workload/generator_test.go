@@ -1,5 +1,7 @@
 package workload
 
+// This file makes sure that the partition suite does not overlook an operation that is added to the store.
+
 import (
 	"fmt"
 	"math"
@@ -8,23 +10,38 @@ import (
 	"dbdb/kvstore"
 )
 
-// unmodeled gives the reason for each operation that the suite does not send. The model recognizes a write by its
-// unique value, so it cannot follow an operation that computes a value from the previous one.
+// unmodeled lists the operations that the suite does not send on purpose, each with a reason. For example, the model
+// recognizes a write by its unique value, so it could not follow an operation that increments a value.
 var unmodeled = map[kvstore.Op]string{}
 
+// The generator must draw every operation of the store, unless unmodeled excuses that operation.
 func TestEveryOperationIsModeled(t *testing.T) {
-	drawn := map[string]bool{}
-	d := generator{coldKeys: 20, largestValue: 100, transactions: true}
+	gen := generator{coldKeys: 20, largestValue: 100, transactions: true}
+
+	isDrawn := map[string]bool{}
 	for range 10_000 {
-		for _, a := range d.write() {
-			drawn[a.Kind] = true
+		for _, action := range gen.write() {
+			isDrawn[action.Kind] = true
 		}
 	}
-	for kind := range kvstore.Op(math.MaxUint8) {
-		hasName := kind.String() != fmt.Sprintf("op %d", kind)
-		if hasName && !drawn[kind.String()] && unmodeled[kind] == "" {
+
+	for _, op := range storeOperations() {
+		isExcused := unmodeled[op] != ""
+		if !isDrawn[op.String()] && !isExcused {
 			t.Errorf("the partition suite never sends %v: add it to generator.action, rawUser.write, clientOp "+
-				"and model's reference.apply, or give a reason in unmodeled (tests/partition/workload/generator_test.go)", kind)
+				"and model's reference.apply, or give a reason in unmodeled (tests/partition/workload/generator_test.go)", op)
 		}
 	}
+}
+
+// storeOperations returns the operations that kvstore defines. That package has no list of them, but Op.String has a
+// name for each, and prints any other number as "op N".
+func storeOperations() (ops []kvstore.Op) {
+	for op := range kvstore.Op(math.MaxUint8) {
+		hasName := op.String() != fmt.Sprintf("op %d", op)
+		if hasName {
+			ops = append(ops, op)
+		}
+	}
+	return ops
 }

@@ -1,5 +1,11 @@
 package workload
 
+// This file checks locks: two leases on a lock never overlap, fencing tokens rise, and Lock returns soon after its
+// MaxWait.
+//
+// Three Go clients compete for one lock. Now and then, a client gets slow responses, or is cut off from all nodes while
+// it holds the lock. Each new lease is compared with the previous lease. lease.go checks how a lease ends.
+
 import (
 	"context"
 	"errors"
@@ -15,94 +21,102 @@ import (
 	"dbdb/tests/verdict"
 )
 
-// holder is the last client that got the lock.
-type holder struct {
-	mu       sync.Mutex
-	lease    *client.Lease
-	acquired history.Op
-	released bool // it has called Release
-}
+const (
+	contenderCount = 3
+	// lockGrace is how long after its MaxWait a call of Lock may return.
+	lockGrace = 4 * time.Second
+)
 
-// contender is one of the clients that compete for the lock.
+// A contender is one of the clients that compete for the lock.
 type contender struct {
 	*run.Env
 	name   string
-	link   *run.Link
 	client *client.Client
-	last   *holder
+	link   *run.Link   // delays or cuts the connections of this client only
+	latest *lastHolder // shared by all contenders
 }
 
-// contenders compete for one lock. Now and then one of them gets slow responses, or is cut off from all nodes while
-// it holds the lock.
-func contenders(r *run.Env) {
-	var last holder
-	testkit.Concurrently(3, func(k int) {
-		c := contender{Env: r, name: fmt.Sprint("contender ", k+1), link: &run.Link{Patient: k == 0}, last: &last}
-		c.client = r.NewClient(k, c.link)
-		for ; r.Running(); r.Think(20 * time.Millisecond) {
+// contendForLock runs the contenders until the faults end.
+func contendForLock(r *run.Env) {
+	var latest lastHolder
+	testkit.Concurrently(contenderCount, func(k int) {
+		link := &run.Link{Patient: k == 0} // The first contender never gives up early, whatever the seed.
+		c := contender{Env: r, name: fmt.Sprint("contender ", k+1), client: r.NewClient(k, link), link: link, latest: &latest}
+		for r.Running() {
 			c.contend()
+			r.Think(20 * time.Millisecond)
 		}
 	})
 }
 
+// contend tries once to get the lock. If it succeeds, it holds the lock for a while, and releases it.
 func (c *contender) contend() {
-	slow := run.OneIn(4)
-	if slow {
+	hasSlowLink := run.OneIn(4)
+	if hasSlowLink {
 		c.link.Delay.Store(int64(rand.N(500 * time.Millisecond)))
 		defer c.link.Delay.Store(0)
 	}
 	ctx, cancel := c.CallContext()
 	defer cancel()
-	options := client.LockOptions{TTL: 2 * time.Second, MaxWait: 3 * time.Second}
-	if c.IsVirtual() && run.OneIn(2) { // in real time, a late timer could use up the margin of so short a lease
-		options.TTL = time.Second
-	}
-	options.TTL = c.World.LeaseTTL(options.TTL)
-	options.MaxWait += c.World.Steps(5)
-	if run.OneIn(2) {
-		options.Value = "the same for all"
-	}
-	lock, waits := c.client.Lock, !run.OneIn(5)
-	if !waits {
-		lock = c.client.TryLock
-	}
+	options := c.drawOptions()
+
 	called := c.Now()
-	lease, err := lock(ctx, "lock", options)
-	if waits {
+	var lease *client.Lease
+	var err error
+	if run.OneIn(5) {
+		lease, err = c.client.TryLock(ctx, "lock", options)
+	} else {
+		lease, err = c.client.Lock(ctx, "lock", options)
 		c.checkWait(called, options.MaxWait, err)
 	}
 	if err != nil {
-		return
+		return // Another contender has the lock, or a fault or a cancellation has ended the call.
 	}
 	acquired := c.Event(c.name, "lock with a TTL of %v → token %d", options.TTL, lease.Token())
 	acquired.Call = called
-	c.last.replace(c.Env, lease, acquired)
-	c.work(lease, slow)
+	c.latest.handOver(c.Env, lease, acquired)
+
+	c.hold(lease)
+	if run.OneIn(12) || (hasSlowLink && run.OneIn(2)) {
+		c.cutOffUntilEnd(lease)
+	}
 	if errors.Is(context.Cause(lease.Context()), client.ErrLeaseExpired) {
 		CheckMargin(c.Env, lease, options.TTL, acquired)
-		c.Sleep(rand.N(2 * time.Second)) // its Release may then find another holder
+		c.Sleep(rand.N(2 * time.Second)) // The release may then come so late that the lock has another holder.
 	}
-	c.last.release(lease)
+	c.latest.noteRelease(lease)
+	_ = lease.Release() // If the release fails, the key expires instead.
 }
 
-// lockGrace is how long after its MaxWait a Lock may return.
-const lockGrace = 4 * time.Second
+// drawOptions returns random options, with enough time for a cluster that has slow links or disks.
+func (c *contender) drawOptions() client.LockOptions {
+	ttl := 2 * time.Second
+	if c.IsVirtual() && run.OneIn(2) { // In real time, a late timer could use up the margin of so short a lease.
+		ttl = time.Second
+	}
+	options := client.LockOptions{TTL: c.World.LeaseTTL(ttl), MaxWait: 3*time.Second + c.World.Steps(5)}
+	if run.OneIn(2) {
+		options.Value = "the same for all" // A client must not mistake another holder's key for its own.
+	}
+	return options
+}
 
-// checkWait checks a Lock that has just returned. Its duration counts only in virtual time, because a
-// real machine may stall.
+// checkWait checks a call of Lock that has just returned err. Its duration counts only in virtual time, because a real
+// machine may stall.
 func (c *contender) checkWait(called, maxWait time.Duration, err error) {
 	returned := c.Event(c.name, "lock with a MaxWait of %v → %v", maxWait, err)
 	returned.Call = called
 	if c.IsVirtual() && c.Now()-called > maxWait+lockGrace {
-		c.Violate(verdict.Slower, history.Locks, fmt.Sprintf("Lock returned more than %v after its MaxWait", lockGrace), returned)
+		summary := fmt.Sprintf("Lock returned more than %v after its MaxWait", lockGrace)
+		c.Violate(verdict.Slower, history.Locks, summary, returned)
 	}
 	if errors.Is(err, run.ErrSibling) {
 		c.Violate(verdict.WrongResult, history.Errors, "a canceled Lock returned the error of another call", returned)
 	}
 }
 
-// work returns when the work is done, or the lease has ended.
-func (c *contender) work(lease *client.Lease, slow bool) {
+// hold keeps the lock for a random time, or until the lease ends. Some holds are long enough to need renewals.
+func (c *contender) hold(lease *client.Lease) {
 	duration := rand.N(20 * time.Millisecond * time.Duration(c.World.Pace))
 	if run.OneIn(6) {
 		duration = rand.N(3 * time.Second)
@@ -111,84 +125,55 @@ func (c *contender) work(lease *client.Lease, slow bool) {
 	case <-time.After(duration):
 	case <-lease.Context().Done():
 	}
-	if run.OneIn(12) || slow && run.OneIn(2) {
-		c.link.Cut.Store(true)
-		AwaitLeaseEnd(c.Env, lease, c.Event(c.name, "the holder is cut off from all nodes"))
-		c.link.Cut.Store(false)
-	}
 }
 
-// AwaitLeaseEnd waits for the end of a lease that a fault keeps from being renewed. It returns false if the lease
-// lives on, which is a violation, or if the run is over.
-func AwaitLeaseEnd(r *run.Env, lease *client.Lease, fault history.Op) bool {
-	bound := lease.Remaining() + r.World.ProgressBound()
-	for !r.Overdue(fault.Return, bound) {
-		select {
-		case <-lease.Context().Done():
-			return r.Ctx.Err() == nil
-		case <-time.After(time.Second):
-		}
-	}
-	alive := r.Event("holder", "the lease has %v remaining", lease.Remaining())
-	r.Violate(verdict.WrongResult, history.Locks, "a lease did not end, although it could not be renewed", fault, alive)
-	return false
+// cutOffUntilEnd cuts the holder off from all nodes, and requires its lease to end.
+func (c *contender) cutOffUntilEnd(lease *client.Lease) {
+	c.link.Cut.Store(true)
+	cut := c.Event(c.name, "the holder is cut off from all nodes")
+	AwaitLeaseEnd(c.Env, lease, cut)
+	c.link.Cut.Store(false)
 }
 
-// CheckMargin checks the time remaining on a lease that has just expired. It needs virtual time, because a real holder
-// may notice the expiry late.
-func CheckMargin(r *run.Env, lease *client.Lease, ttl time.Duration, acquired history.Op) {
-	remaining := lease.Remaining()
-	expired := r.Event(acquired.Client, "the lease expires with %v remaining", remaining)
-	switch {
-	case !r.IsVirtual():
-	case remaining == 0:
-		r.Violate(verdict.WrongResult, history.Locks, "a lease ended only when its TTL was over, which leaves its holder no time to stop", acquired, expired)
-	case remaining > ttl/2:
-		r.Violate(verdict.WrongResult, history.Locks, "a lease that no node had renewed still promised most of its TTL", acquired, expired)
-	}
+// lastHolder describes the contender that most recently got the lock.
+type lastHolder struct {
+	mu          sync.Mutex
+	lease       *client.Lease // nil until a contender gets the lock
+	acquired    history.Op
+	hasReleased bool // The holder has given up whatever time remained on its lease.
 }
 
-func (h *holder) replace(r *run.Env, lease *client.Lease, acquired history.Op) {
+// handOver checks a new lease against the previous lease, and then remembers the new lease.
+func (h *lastHolder) handOver(r *run.Env, lease *client.Lease, acquired history.Op) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if lease.Context().Err() != nil {
+		return // The new lease ended before its holder could use it, so it may rightly be older than h.lease.
+	}
+	var problem string
 	switch {
-	case lease.Context().Err() != nil: // it ended before its holder could use it
-		return
-	case h.lease == nil:
+	case h.lease == nil: // The first lease has no predecessor.
 	case h.lease.Context().Err() == nil:
-		r.Violate(verdict.WrongResult, history.Locks, "two clients held the lock: the first one's lease had not ended", h.acquired, acquired)
+		problem = "two clients held the lock: the first one's lease had not ended"
 	case lease.Token() <= h.lease.Token():
-		r.Violate(verdict.WrongResult, history.Locks, "a fencing token did not rise", h.acquired, acquired)
-	case !h.released && h.lease.Remaining() > 0:
-		r.Violate(verdict.WrongResult, history.Locks, fmt.Sprintf("a lock passed on while its holder was promised another %v", h.lease.Remaining()), h.acquired, acquired)
+		problem = "a fencing token did not rise"
+	case !h.hasReleased && h.lease.Remaining() > 0:
+		problem = fmt.Sprintf("a lock passed on while its holder was promised another %v", h.lease.Remaining())
+	}
+	if problem != "" {
+		r.Violate(verdict.WrongResult, history.Locks, problem, h.acquired, acquired)
 	}
 	r.Checked(history.Locks, 1)
-	h.lease, h.acquired, h.released = lease, acquired, false
+	h.lease = lease
+	h.acquired = acquired
+	h.hasReleased = false
 }
 
-func (h *holder) release(lease *client.Lease) {
+// noteRelease must precede a lease's Release, because another contender may get the lock before Release returns.
+func (h *lastHolder) noteRelease(lease *client.Lease) {
 	h.mu.Lock()
-	h.released = h.released || h.lease == lease
-	h.mu.Unlock()
-	_ = lease.Release() // after an error, the key expires
-}
-
-// CheckLeaseEnd requires two errors to match reason: the cause of the lease's context, and the error of a call
-// that uses the context.
-func CheckLeaseEnd(r *run.Env, c *client.Client, lease *client.Lease, reason error, fault history.Op) {
-	cause := context.Cause(lease.Context())
-	ended := r.Event("holder", "the lease ends with %v remaining: %v", lease.Remaining(), cause)
-	_, err := c.Get(lease.Context(), run.LastingKey)
-	r.Checked(history.Locks, 1)
-	switch {
-	case r.Ctx.Err() != nil:
-	case reason == client.ErrLeaseLost && !errors.Is(cause, reason) && errors.Is(cause, client.ErrLeaseExpired):
-		r.Violate(verdict.NoProgress, history.Locks, "a lease expired before its holder learned that the lock was lost", fault, ended)
-	case !errors.Is(cause, reason):
-		r.Violate(verdict.WrongResult, history.Locks, "a holder was not told why its lease ended", fault, ended)
-	case reason == client.ErrLeaseLost && lease.Remaining() > 0:
-		r.Violate(verdict.WrongResult, history.Locks, "a lease that was lost still promised time to its holder", fault, ended)
-	case !errors.Is(err, reason) || errors.Is(err, client.ErrRejected):
-		r.Violate(verdict.WrongResult, history.Locks, "a call that a lease ended has the wrong error", ended, r.Event("holder", "get → %v", err))
+	defer h.mu.Unlock()
+	if h.lease == lease {
+		h.hasReleased = true
 	}
 }

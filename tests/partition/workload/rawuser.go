@@ -1,197 +1,218 @@
 package workload
 
+// This file sends a user's gets, scans and writes as plain HTTP requests, and records the results for package model.
+//
+// The API has several forms for most requests, and the user picks among them at random. Its responses also tell the run
+// when each node is available: Chart adds a response to the report, and HasRead and Wrote pass it to the checkers of
+// progress and status.
+
 import (
-	"encoding/base64"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"dbdb/tests/partition/history"
 	"dbdb/tests/partition/model"
 	"dbdb/tests/partition/run"
-	"dbdb/tests/testkit"
 	"dbdb/tests/verdict"
 )
 
-// ServedEmptyStore describes a stale read that should have got a 503.
+// ServedEmptyStore is the summary of the violation in which a node serves a stale read before it has loaded its store.
 const ServedEmptyStore = "a restarted node served a stale read from its empty store, instead of responding with 503"
 
-// rawUser speaks HTTP to one node, and picks at random among the equivalent forms of each request. Its requests also show
-// when the cluster is available.
+// A rawUser is a user that speaks HTTP to one node, and never retries.
 type rawUser struct {
 	*run.HTTPClient
-	draw *generator
+	gen *generator
 }
 
-func keyPath(key string) string { return "/v1/kv/" + url.PathEscape(key) }
+// --- Reads ---
 
-func etag(index uint64) string { return fmt.Sprintf(`"%d"`, index) }
+// getRequest is one of the ways to read a key.
+type getRequest struct {
+	key         string
+	isJSON      bool   // It uses /get, which wraps the value in JSON.
+	isStale     bool   // The node may respond without asking the leader.
+	cachedIndex uint64 // If the key has this index, the response must be 304. The index 0 matches no key.
+
+	path   string
+	header http.Header
+}
 
 func (u rawUser) get(key string) {
-	path, params, header := keyPath(key), url.Values{}, http.Header{}
-	isJSON := run.OneIn(2)
-	if isJSON {
-		path = "/get"
-		params.Set("key", key)
-	}
-	stale := run.OneIn(8)
-	if stale {
-		params.Set("consistency", "stale")
-	}
-	var cached uint64
-	if run.OneIn(4) {
-		cached = pick(u.draw.indexes[key], u.draw.indexes[key]*10, u.draw.indexes[key]/10)
-		header.Set("If-None-Match", etag(cached))
-	}
-	if len(params) > 0 {
-		path += "?" + params.Encode()
-	}
-	resp := u.SendWith(header, http.MethodGet, path, "")
+	req := u.drawGetRequest(key)
+	resp := u.SendWith(req.header, http.MethodGet, req.path, "")
 	u.Chart(resp)
-	if !stale {
+	if !req.isStale {
 		u.HasRead(resp)
 	}
 	if resp.Outcome != history.Succeeded {
 		return
 	}
-	if tag := header.Get("If-None-Match"); tag != "" {
+	if tag := req.header.Get("If-None-Match"); tag != "" {
 		resp.Text += " with If-None-Match: " + tag
 	}
-	e := model.Entry{Key: key, Value: model.Abbreviate(resp.Body), Index: resp.Number("ETag"), TTL: int(resp.Number("Dbdb-Ttl"))}
-	hasJustStarted := resp.Header.Get("Dbdb-Applied") == "0" && resp.Leadership() == ""
-	switch {
-	case stale && hasJustStarted:
-		u.Violate(verdict.WrongResult, history.Linearizability, ServedEmptyStore, resp.As("%s → %d, with Dbdb-Applied: 0", resp.Text, resp.Status))
+	entry, isValid := u.parseGetResponse(req, resp)
+	if !isValid {
 		return
-	case resp.Status == http.StatusNotModified:
-		resp.Text += ", not modified"
-		e = model.IndexOnly(key, cached)
-	case isJSON && resp.Status == http.StatusNotAcceptable:
-		e.Value = model.BinaryValue
-	case resp.Status == http.StatusNotFound || resp.Header.Get("Dbdb-Found") != "true":
-		e = model.Entry{Key: key}
-	case e.Index == cached && cached != 0:
-		u.Violate(verdict.WrongResult, history.Linearizability, "a read got no 304, although its If-None-Match matches", resp.Op)
-		return
-	case isJSON:
-		var body struct{ Data string }
-		_ = json.Unmarshal([]byte(resp.Body), &body) // the model rejects a wrong value
-		e.Value = model.Abbreviate(body.Data)
 	}
-	seen := &model.Read{Op: resp.Op, Guarantee: history.Linearizability, Entries: []model.Entry{e}, Stale: stale, Applied: resp.Number("Dbdb-Applied")}
-	recordRead(u.Env, u.draw, seen)
-	if e.TTL > 0 && run.OneIn(2) {
+	if resp.Status == http.StatusNotModified {
+		resp.Text += ", not modified"
+	}
+	recordRead(u.Env, u.gen, &model.Read{
+		Op:        resp.Op,
+		Guarantee: history.Linearizability,
+		Entries:   []model.Entry{entry},
+		Stale:     req.isStale,
+		Applied:   resp.Number("Dbdb-Applied"),
+	})
+	if entry.TTL > 0 && run.OneIn(2) {
 		u.renew(key)
 	}
 }
 
-// renew is not recorded, because no read or watch may show a renewal. ttl.go judges its effect.
-func (u rawUser) renew(key string) {
-	unchecked := *u.HTTPClient
-	unchecked.Guarantee = "" // the key may have lost its TTL meanwhile
-	unchecked.Send(http.MethodPost, keyPath(key)+"?renew=true", "")
+func (u rawUser) drawGetRequest(key string) getRequest {
+	params := url.Values{}
+	req := getRequest{key: key, path: keyPath(key), header: http.Header{}}
+	req.isJSON = run.OneIn(2)
+	if req.isJSON {
+		req.path = "/get"
+		params.Set("key", key)
+	}
+	req.isStale = run.OneIn(8)
+	if req.isStale {
+		params.Set("consistency", "stale")
+	}
+	if run.OneIn(4) {
+		// An index with one digit more or less exposes a node that compares only the beginnings of ETags.
+		index := u.gen.lastSeen[key]
+		req.cachedIndex = pick(index, index*10, index/10)
+		req.header.Set("If-None-Match", etag(req.cachedIndex))
+	}
+	if len(params) > 0 {
+		req.path += "?" + params.Encode()
+	}
+	return req
 }
 
-func scanPath(q model.Query) string {
-	params := url.Values{"prefix": {q.Prefix}}
-	if q.Exact {
-		params = url.Values{"key": {q.Prefix}}
+// parseGetResponse returns what a response says about the key. If the response is wrong whatever the key's state is,
+// parseGetResponse reports a violation and returns false.
+func (u rawUser) parseGetResponse(req getRequest, resp run.Response) (entry model.Entry, isValid bool) {
+	entry = model.Entry{
+		Key:   req.key,
+		Value: model.Abbreviate(resp.Body),
+		Index: resp.Number("ETag"),
+		TTL:   int(resp.Number("Dbdb-Ttl")),
 	}
-	if q.After != "" {
-		params.Set("after", q.After)
+	nodeHasJustStarted := resp.Header.Get("Dbdb-Applied") == "0" && resp.Leadership() == ""
+	switch {
+	case req.isStale && nodeHasJustStarted:
+		evidence := resp.As("%s → %d, with Dbdb-Applied: 0", resp.Text, resp.Status)
+		u.Violate(verdict.WrongResult, history.Linearizability, ServedEmptyStore, evidence)
+		return model.Entry{}, false
+	case resp.Status == http.StatusNotModified:
+		entry = model.IndexOnly(req.key, req.cachedIndex)
+	case req.isJSON && resp.Status == http.StatusNotAcceptable: // JSON cannot hold a value that is not UTF-8.
+		entry.Value = model.BinaryValue
+	case resp.Status == http.StatusNotFound || resp.Header.Get("Dbdb-Found") != "true":
+		entry = model.Entry{Key: req.key}
+	case req.cachedIndex != 0 && entry.Index == req.cachedIndex:
+		summary := "a read got no 304, although its If-None-Match matches"
+		u.Violate(verdict.WrongResult, history.Linearizability, summary, resp.Op)
+		return model.Entry{}, false
+	case req.isJSON:
+		var body struct{ Data string }
+		_ = json.Unmarshal([]byte(resp.Body), &body) // Malformed JSON yields a wrong value, which the model rejects.
+		entry.Value = model.Abbreviate(body.Data)
 	}
-	if q.Limit != 0 {
-		params.Set("limit", fmt.Sprint(q.Limit))
-	}
-	if q.KeysOnly {
-		params.Set("values", "false")
-	}
-	return "/v1/kv?" + strings.ReplaceAll(params.Encode(), "%2F", "/")
+	return entry, true
+}
+
+// renew restarts a key's TTL. A renewal must be invisible to reads and watches, so the model is not told of it. The
+// workload in ttl.go checks that renewals work.
+func (u rawUser) renew(key string) {
+	// The key may have lost its TTL since the read, so any error is tolerated. A client without a guarantee does that.
+	tolerant := *u.HTTPClient
+	tolerant.Guarantee = ""
+	tolerant.Send(http.MethodPost, keyPath(key)+"?renew=true", "")
 }
 
 func (u rawUser) scan(q model.Query) *model.Read {
 	path := scanPath(q)
-	stale := u.Running() && run.OneIn(8)
-	if stale {
+	isStale := u.Running() && run.OneIn(8) // The final scans, after the faults, must be linearizable.
+	if isStale {
 		path += "&consistency=stale"
 	}
 	resp := u.Send(http.MethodGet, path, "")
 	u.Chart(resp)
-	if !stale {
+	if !isStale {
 		u.HasRead(resp)
 	}
 	if resp.Outcome != history.Succeeded {
 		return nil
 	}
-	page := &model.Read{Op: resp.Op, Guarantee: history.Linearizability, Query: &q, Stale: stale}
+	page := &model.Read{Op: resp.Op, Guarantee: history.Linearizability, Query: &q, Stale: isStale}
 	_, isComplete := readBatch(u.Env, json.NewDecoder(strings.NewReader(resp.Body)), page)
 	if !isComplete {
-		u.Violate(verdict.WrongResult, history.Linearizability, "a scan ended without a progress marker", page.Describe(""))
+		summary := "a scan ended without a progress marker"
+		u.Violate(verdict.WrongResult, history.Linearizability, summary, page.Describe(""))
 		return nil
 	}
-	return recordRead(u.Env, u.draw, page)
+	recordRead(u.Env, u.gen, page)
+	return page
 }
+
+// --- Writes ---
 
 func (u rawUser) write(actions []model.Action) history.Outcome {
 	w := model.Write{Guarantee: history.Linearizability, Actions: actions}
 	first := actions[0]
 	header := http.Header{}
-	if first.Value != "" && u.World.Runs(history.ExactlyOnce) && run.OneIn(8) { // the same key with other actions is another write
+	// Some writes share an idempotency key. Their values differ, so the cluster must not take them for retries.
+	hasUniqueValue := first.Value != ""
+	if hasUniqueValue && u.World.Runs(history.ExactlyOnce) && run.OneIn(8) {
 		header = http.Header{run.IdempotencyHeader: {"reused"}}
 	}
+
 	var resp run.Response
 	switch {
 	case len(actions) > 1 || first.Kind == model.CheckKey:
 		w.Guarantee = history.Atomicity
-		var list []string
-		for _, a := range actions {
-			list = append(list, toJSON(a))
-		}
-		resp = u.SendWith(header, http.MethodPost, "/apply", "["+strings.Join(list, ",")+"]")
+		resp = u.SendWith(header, http.MethodPost, "/apply", transactionJSON(actions))
 	case run.OneIn(2):
-		resp = u.SendWith(header, http.MethodPost, "/apply", toJSON(first))
+		resp = u.SendWith(header, http.MethodPost, "/apply", actionJSON(first))
 	default:
-		resp = u.writeAtPath(header, first)
+		resp = u.putOrDelete(header, first)
 	}
 	u.Chart(resp)
 	u.Wrote(resp)
+
 	w.Op = resp.Op
 	for _, name := range slices.Sorted(maps.Keys(header)) {
 		w.Text += fmt.Sprintf(" with %s %s", name, header[name][0])
 	}
-	var conflict *model.Entry
-	if resp.Status == http.StatusPreconditionFailed {
-		var problem scanLine
-		_ = json.Unmarshal([]byte(resp.Body), &problem) // recordWrite rejects a wrong key
-		conflict = new(model.IndexOnly(problem.Key, problem.Index))
-	} else if resp.Outcome == history.Succeeded {
-		w.Index = resp.Number("Dbdb-Index")
-	} else if resp.Status != 0 {
-		w.Text += fmt.Sprintf(", which got %d %s", resp.Status, resp.Code())
-	}
-	recordWrite(u.Env, u.draw, w, conflict)
+	u.recordResponse(w, resp)
 	return resp.Outcome
 }
 
-func (u rawUser) writeAtPath(header http.Header, a model.Action) run.Response {
-	switch {
-	case a.Condition == nil:
-	case *a.Condition == 0:
-		header.Set("If-None-Match", "*")
-	default:
-		header.Set("If-Match", etag(*a.Condition))
+// putOrDelete sends one action as a PUT or a DELETE of its key's path. It adds the action's condition to header.
+func (u rawUser) putOrDelete(header http.Header, a model.Action) run.Response {
+	if a.Condition != nil {
+		if *a.Condition == 0 {
+			header.Set("If-None-Match", "*") // The key must not exist.
+		} else {
+			header.Set("If-Match", etag(*a.Condition))
+		}
 	}
 	path := keyPath(a.Key)
 	if a.Kind == model.DeleteKey {
 		return u.SendWith(header, http.MethodDelete, path, "")
 	}
-	if a.TTL != 0 {
+	if a.TTL != noTTL {
 		path += fmt.Sprint("?ttl=", a.TTL)
 	}
 	resp := u.SendWith(header, http.MethodPut, path, a.Value)
@@ -201,74 +222,18 @@ func (u rawUser) writeAtPath(header http.Header, a model.Action) run.Response {
 	return resp
 }
 
-func toJSON(a model.Action) string {
-	fields := struct {
-		Op     string  `json:"op"`
-		Key    string  `json:"key"`
-		Value  *string `json:"value,omitempty"`
-		Base64 []byte  `json:"base64,omitempty"`
-		TTL    int     `json:"ttl,omitempty"`
-		If     *uint64 `json:"if,omitempty"`
-	}{Op: a.Kind, Key: a.Key, TTL: a.TTL, If: a.Condition}
-	if !utf8.ValidString(a.Value) {
-		fields.Base64 = []byte(a.Value)
-	} else if a.Kind == model.SetKey {
-		fields.Value = &a.Value
+// recordResponse records a write with what its response says: a failed condition, a log index, or an error.
+func (u rawUser) recordResponse(w model.Write, resp run.Response) {
+	switch {
+	case resp.Status == http.StatusPreconditionFailed:
+		var problem jsonLine
+		_ = json.Unmarshal([]byte(resp.Body), &problem) // Malformed JSON yields no key, which recordConflict rejects.
+		recordConflict(u.Env, u.gen, w, model.IndexOnly(problem.Key, problem.Index))
+		return
+	case resp.Outcome == history.Succeeded:
+		w.Index = resp.Number("Dbdb-Index")
+	case resp.Status != noResponse:
+		w.Text += fmt.Sprintf(", which got %d %s", resp.Status, resp.Code())
 	}
-	text, err := json.Marshal(fields)
-	testkit.Must(err)
-	if run.OneIn(2) { // as Python's encoder does
-		return strings.ReplaceAll(string(text), "😀", `\ud83d\ude00`)
-	}
-	return string(text)
-}
-
-// scanLine is a line of a scan or watch.
-type scanLine struct {
-	Key, Value, Since    string
-	Base64               []byte
-	Index                uint64
-	TTL                  int
-	Reset, Deleted, More bool
-}
-
-// readBatch adds the lines up to the next progress marker to a read, and returns the marker's resume token.
-func readBatch(r *run.Env, in *json.Decoder, b *model.Read) (since string, isComplete bool) {
-	for {
-		var l scanLine
-		err := in.Decode(&l)
-		_, isBadJSON := errors.AsType[*json.SyntaxError](err)
-		_, isBadBase64 := errors.AsType[base64.CorruptInputError](err)
-		if isBadJSON || isBadBase64 {
-			r.Violate(verdict.WrongResult, b.Guarantee, "a response is malformed: "+err.Error(), r.Event(b.Client, "%s, at the key %q", b.Text, l.Key))
-		}
-		switch {
-		case err != nil:
-			return "", false
-		case l.Reset:
-			b.Entries = nil
-			b.IsChanges = false
-		case l.Key != "":
-			b.Add(model.Entry{Key: l.Key, Value: model.Abbreviate(l.Value + string(l.Base64)), Index: l.Index, TTL: l.TTL, Deleted: l.Deleted})
-		case l.Index == 0 && !b.Stale:
-			r.Violate(verdict.WrongResult, b.Guarantee, "a progress marker has no index", r.Event(b.Client, "%s", b.Text))
-			return "", false
-		default:
-			b.Index = l.Index
-			b.More = l.More
-			return l.Since, true
-		}
-	}
-}
-
-// listedKeys returns the keys of a scan, without its marker.
-func listedKeys(r run.Response) (entries []scanLine) {
-	for text := range strings.Lines(r.Body) {
-		var l scanLine
-		_ = json.Unmarshal([]byte(text), &l) // a malformed line leaves a key out, which the checkers notice
-		if l.Key != "" {
-			entries = append(entries, l)
-		}
-	}
-	return entries
+	recordWrite(u.Env, w)
 }

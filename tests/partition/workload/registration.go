@@ -1,5 +1,12 @@
 package workload
 
+// This file checks registrations. An instance of a service registers a key with the Go client, which then keeps
+// renewing the key's TTL. dbdb makes three promises:
+//
+//   - A live instance keeps its key through any outage.
+//   - The key of a dead instance expires.
+//   - An instance never touches a key that has passed to another owner.
+
 import (
 	"context"
 	"fmt"
@@ -14,107 +21,134 @@ import (
 	"dbdb/tests/verdict"
 )
 
-// registerInstances runs one service instance that lives as long as the run, and a series of short-lived ones.
+// instanceAddr is the value that every instance registers. Nothing connects to this address.
+const instanceAddr = "10.0.0.7:80"
+
+// registerInstances runs one instance that lives as long as the faults last, and a series of short-lived instances.
 func registerInstances(r *run.Env) {
-	var both sync.WaitGroup
-	both.Go(func() { stayListed(r) })
-	both.Go(func() {
+	var wg sync.WaitGroup
+	wg.Go(func() { checkLiveInstance(r) })
+	wg.Go(func() {
 		inspector := r.NewHTTPClient(history.Registrations, "inspector", 0, time.Second)
 		for n := 0; r.Running(); n++ {
 			inspector.NextNode()
-			endInstance(inspector, fmt.Sprint("instance/", n))
+			checkShortLivedInstance(inspector, fmt.Sprint("instance/", n))
 			r.Think(200 * time.Millisecond)
 		}
 	})
-	both.Wait()
+	wg.Wait()
 }
 
-// instance is a process that registers one key.
+// checkLiveInstance starts an instance, and reads its key at one node after another. The key must always exist with the
+// same index. A new index would mean that the key had expired, and was registered again.
+//
+// No fault excuses an expiry. A key expires only under a leader that keeps its quorum for longer than the TTL. The
+// instance can reach all nodes, so it can then also reach that leader.
+func checkLiveInstance(r *run.Env) {
+	const key = "instance/live"
+	inst, isRegistered := startInstance(r, 0, key, r.World.LeaseTTL(10*time.Second))
+	defer inst.stop()
+	observer := r.NewHTTPClient(history.Registrations, "observer", 0, time.Second)
+	var first run.Response
+	for isRegistered && r.Running() {
+		observer.NextNode()
+		resp := observer.Send(http.MethodGet, "/v1/kv/"+key, "")
+		if resp.Outcome == history.Succeeded {
+			resp.Op = resp.As("get %s → %d, index %s", key, resp.Status, etagOf(resp))
+			if first.Status == noResponse {
+				first = resp
+			}
+			r.Checked(history.Registrations, 1)
+			if resp.Status == http.StatusNotFound || etagOf(resp) != etagOf(first) {
+				r.Violate(verdict.NoProgress, history.Registrations, "a live instance lost its key", first.Op, resp.Op)
+			}
+		}
+		r.Sleep(500 * time.Millisecond)
+	}
+}
+
+// checkShortLivedInstance starts an instance, which then either dies or loses its key to another owner.
+func checkShortLivedInstance(inspector *run.HTTPClient, key string) {
+	inst, isRegistered := startInstance(inspector.Env, inspector.Node, key, shortTTL)
+	defer inst.stop()
+	if !isRegistered {
+		return
+	}
+	if run.OneIn(2) {
+		checkDeath(inspector, inst, key)
+	} else {
+		checkTakeover(inspector, inst, key)
+	}
+}
+
+// checkDeath closes an instance's client, so that the instance can neither renew nor delete its key. The key must expire.
+func checkDeath(inspector *run.HTTPClient, inst instance, key string) {
+	inst.client.Close()
+	// The instance's last renewal may still be in flight.
+	orphan := expiringKey{HTTPClient: inspector, name: key, mayStillBeExtended: true}
+	orphan.awaitExpiry()
+}
+
+// checkTakeover overwrites an instance's key as another owner, and then stops the instance. The key must remain as the
+// new owner wrote it. The new value equals the instance's value, so the instance must tell them apart by their indexes.
+func checkTakeover(newOwner *run.HTTPClient, inst instance, key string) {
+	const newTTL = time.Minute
+	path := "/v1/kv/" + key
+	taken := newOwner.Send(http.MethodPut, fmt.Sprintf("%s?ttl=%.0f", path, newTTL.Seconds()), instanceAddr)
+	newOwner.Sleep(rand.N(shortTTL)) // The instance may try to renew the key meanwhile.
+	inst.stop()
+	after := newOwner.Send(http.MethodGet, path, "")
+
+	mayHaveExpired := after.Return-taken.Call > newTTL
+	if taken.Outcome != history.Succeeded || after.Outcome != history.Succeeded || mayHaveExpired {
+		return
+	}
+	newOwner.Checked(history.Registrations, 1)
+	if etagOf(after) != etagOf(taken) {
+		summary := "an instance deleted or overwrote another owner's key"
+		newOwner.Violate(verdict.WrongResult, history.Registrations, summary,
+			taken.As("set %s → index %s", key, etagOf(taken)),
+			after.As("get → %d, index %s", after.Status, etagOf(after)))
+	}
+}
+
+// etagOf returns the ETag of a response, which is the key's index in quotes.
+func etagOf(resp run.Response) string { return resp.Header.Get("ETag") }
+
+// An instance stands for a process that has registered one key.
 type instance struct {
 	client *client.Client
-	// stop ends the registration, and waits until Register has returned.
+	// stop ends the registration, and waits until Register has returned. It may be called again.
 	stop func()
 }
 
-const instanceAddr = "10.0.0.7:80"
-
-// startInstance reports whether the instance was listed before its registration or the faults ended.
-func startInstance(r *run.Env, first int, key string, ttl time.Duration) (in instance, listed bool) {
+// startInstance calls Register on a new client, which tries the given node first. It waits for the first result of the
+// registration, and reports whether that was a success. The caller must stop the instance in either case.
+func startInstance(r *run.Env, node int, key string, ttl time.Duration) (inst instance, isRegistered bool) {
 	ctx, cancel := context.WithCancel(r.Ctx)
-	changed, returned := make(chan error, 1), make(chan struct{})
-	options := client.RegisterOptions{TTL: ttl, OnChange: func(err error) {
+	firstResult := make(chan error, 1)
+	returned := make(chan struct{})
+	onChange := func(err error) {
 		select {
-		case changed <- err:
-		default:
+		case firstResult <- err:
+		default: // Nobody reads the later results, and they must not block Register.
 		}
-	}}
-	c := r.NewClient(first, &run.Link{Patient: true})
+	}
+	c := r.NewClient(node, &run.Link{Patient: true})
 	go func() {
 		defer close(returned)
-		_ = c.Register(ctx, key, instanceAddr, options) // the quota may reject it
+		// An error is no violation, because the storage quota may reject the key.
+		_ = c.Register(ctx, key, instanceAddr, client.RegisterOptions{TTL: ttl, OnChange: onChange})
 	}()
-	in = instance{client: c, stop: func() {
+	inst = instance{client: c, stop: func() {
 		cancel()
 		<-returned
 		c.Close()
 	}}
 	select {
-	case err := <-changed:
-		return in, err == nil
+	case err := <-firstResult:
+		return inst, err == nil
 	case <-returned:
-		return in, false
-	}
-}
-
-// stayListed requires a live instance to keep its key, whatever the faults. A key expires only under a leader that
-// keeps its quorum for longer than the TTL, and an instance that reaches all nodes then also reaches that leader.
-func stayListed(r *run.Env) {
-	const key = "instance/live"
-	in, listed := startInstance(r, 0, key, r.World.LeaseTTL(10*time.Second))
-	defer in.stop()
-	c := r.NewHTTPClient(history.Registrations, "observer", 0, time.Second)
-	var first run.Response
-	for ; listed && r.Running(); r.Sleep(500 * time.Millisecond) {
-		c.NextNode()
-		resp := c.Send(http.MethodGet, "/v1/kv/"+key, "")
-		if resp.Outcome != history.Succeeded {
-			continue
-		}
-		resp.Op = resp.As("get %s → %d, index %s", key, resp.Status, resp.Header.Get("ETag"))
-		if first.Status == 0 {
-			first = resp
-		}
-		r.Checked(history.Registrations, 1)
-		if resp.Status == http.StatusNotFound || resp.Header.Get("ETag") != first.Header.Get("ETag") {
-			r.Violate(verdict.NoProgress, history.Registrations, "a live instance lost its key", first.Op, resp.Op)
-		}
-	}
-}
-
-// endInstance starts an instance, which then either dies, or loses its key to another owner.
-func endInstance(c *run.HTTPClient, key string) {
-	in, listed := startInstance(c.Env, c.Node, key, ttl)
-	defer in.stop()
-	if !listed {
-		return
-	}
-	if run.OneIn(2) {
-		in.client.Close()
-		dead := expiringKey{HTTPClient: c, name: key, uncertain: true} // a renewal may be on its way
-		dead.awaitExpiry()
-		return
-	}
-	path := "/v1/kv/" + key
-	taken := c.Send(http.MethodPut, path+"?ttl=60", instanceAddr) // an equal value does not make the key the instance's
-	c.Sleep(rand.N(ttl))
-	in.stop()
-	after := c.Send(http.MethodGet, path, "")
-	if taken.Outcome != history.Succeeded || after.Outcome != history.Succeeded || after.Return-taken.Call > time.Minute {
-		return
-	}
-	c.Checked(history.Registrations, 1)
-	if after.Header.Get("ETag") != taken.Header.Get("ETag") {
-		c.Violate(verdict.WrongResult, history.Registrations, "an instance deleted or overwrote another owner's key",
-			taken.As("set %s → index %s", key, taken.Header.Get("ETag")), after.As("get → %d, index %s", after.Status, after.Header.Get("ETag")))
+		return inst, false
 	}
 }

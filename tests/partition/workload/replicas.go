@@ -1,6 +1,12 @@
 package workload
 
+// This file checks replicas: all nodes end with the same keys, values, indexes and TTLs.
+//
+// After the faults, the workload scans the whole store at every node. Two scans at the same log index must be equal.
+// The other workloads would miss a node that has diverged, unless they happened to read the affected key there.
+
 import (
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -11,11 +17,13 @@ import (
 	"dbdb/tests/verdict"
 )
 
-// compareReplicas scans every node after the faults. The other workloads miss a diverged node unless they happen to
-// read the affected key there.
+// compareReplicas waits until the users have stopped writing, and then compares each other node with the first node.
 func compareReplicas(r *run.Env) {
 	c := r.NewHTTPClient(history.Replicas, "inspector", 0, run.NodeTimeout)
-	c.Send(http.MethodPut, keyPath(run.LastingKey)+"?ttl=86400", "so that every snapshot has a TTL")
+	// This key outlasts the run, so the comparison notices if a snapshot loses TTLs.
+	lastingPath := fmt.Sprint(keyPath(run.LastingKey), "?ttl=", oneDayTTL)
+	c.Send(http.MethodPut, lastingPath, "so that every snapshot has a TTL")
+
 	for r.Ctx.Err() == nil && !r.Recorded.IsComplete.Load() {
 		r.Sleep(100 * time.Millisecond)
 	}
@@ -24,33 +32,43 @@ func compareReplicas(r *run.Env) {
 	}
 }
 
-// compareWithFirst compares a node's keys with the first node's. It returns false unless both scans
-// succeed at the same index.
-func compareWithFirst(c *run.HTTPClient, node int) bool {
-	scan := func(node int) (resp run.Response, lines []string, marker string) {
-		c.Node = node
-		resp = c.Send(http.MethodGet, "/v1/kv", "")
-		lines = strings.Split(strings.TrimSpace(resp.Body), "\n")
-		return resp, lines[:len(lines)-1], lines[len(lines)-1]
-	}
-	first, firstLines, firstMarker := scan(0)
-	second, secondLines, secondMarker := scan(node)
-	if first.Outcome != history.Succeeded || firstMarker != secondMarker {
+// compareWithFirst requires a node to have the same state as the first node. It returns false if it could not compare
+// them, because a scan failed or the log grew between the scans.
+func compareWithFirst(c *run.HTTPClient, node int) (hasCompared bool) {
+	first := scanNode(c, 0)
+	other := scanNode(c, node)
+	if first.Outcome != history.Succeeded || first.marker != other.marker {
 		return false
 	}
-	c.Checked(history.Replicas, len(firstLines))
-	if !slices.Equal(firstLines, secondLines) {
+	c.Checked(history.Replicas, len(first.keyLines))
+	if !slices.Equal(first.keyLines, other.keyLines) {
 		c.Violate(verdict.WrongResult, history.Replicas, "two nodes have different states at the same index",
-			first.As("only here: %.120s", missingFrom(secondLines, firstLines)), second.As("only here: %.120s", missingFrom(firstLines, secondLines)))
+			first.As("only here: %.120s", first.lineMissingFrom(other)),
+			other.As("only here: %.120s", other.lineMissingFrom(first)))
 	}
 	return true
 }
 
-// missingFrom returns the first element of lines that is not in others.
-func missingFrom(others, lines []string) string {
-	for _, l := range lines {
-		if !slices.Contains(others, l) {
-			return l
+// nodeScan is a node's response to a scan of all keys.
+type nodeScan struct {
+	history.Op
+	keyLines []string // Each line has a key with its value, index and TTL.
+	marker   string   // This last line has the log index of the scanned state.
+}
+
+func scanNode(c *run.HTTPClient, node int) nodeScan {
+	c.Node = node
+	resp := c.Send(http.MethodGet, "/v1/kv", "")
+	lines := strings.Split(strings.TrimSpace(resp.Body), "\n")
+	last := len(lines) - 1
+	return nodeScan{Op: resp.Op, keyLines: lines[:last], marker: lines[last]}
+}
+
+// lineMissingFrom returns the first line of s that the other scan lacks, or the word "nothing".
+func (s nodeScan) lineMissingFrom(other nodeScan) string {
+	for _, line := range s.keyLines {
+		if !slices.Contains(other.keyLines, line) {
+			return line
 		}
 	}
 	return "nothing"

@@ -1,8 +1,15 @@
 package workload
 
+// This file checks that a write with an idempotency key takes effect once, however late a copy of it arrives.
+//
+// The workload sends such keyed writes, and repeats earlier writes at other nodes, as a proxy or a client that wakes up
+// might. Each copy must get the first copy's result, or an error. Some copies are so late that the cluster has
+// forgotten that result. The cluster recognizes them by their position, which is a log index that was committed before
+// the write's first attempt (see doc.go).
+
 import (
 	"fmt"
-	mathrand "math/rand/v2"
+	"math/rand/v2"
 	"net/http"
 	"strings"
 	"time"
@@ -12,72 +19,87 @@ import (
 	"dbdb/tests/verdict"
 )
 
-// keyedWrite is a request with an idempotency key and a position, and its first result.
+// A keyedWrite is a request that can be sent many times, with the first result that it got.
 type keyedWrite struct {
-	header  http.Header
-	body    string
-	first   run.Response
-	invalid bool // the cluster cannot have issued its position
+	header   http.Header // has the idempotency key and the position
+	body     string
+	isForged bool // The cluster cannot have issued the position, so it must reject the write.
+	first    run.Response
 }
 
-// sendLateCopies sends keyed writes, and repeats earlier ones at other nodes, as a proxy or a client that wakes up
-// might. Some copies are so late that the cluster has evicted their results.
+// sendLateCopies sends new writes and copies of earlier writes in equal shares, each to the next node.
 func sendLateCopies(r *run.Env) {
 	c := r.NewHTTPClient(history.ExactlyOnce, "repeater", 0, time.Second)
 	var writes []*keyedWrite
-	for ; r.Running(); r.Think(10 * time.Millisecond) {
+	for r.Running() {
 		c.NextNode()
 		if len(writes) > 0 && run.OneIn(2) {
-			age := mathrand.IntN(min(len(writes), 1<<mathrand.IntN(8)))
-			writes[len(writes)-1-age].send(c)
-			continue
+			pickRecent(writes).sendAndCheck(c)
+		} else {
+			// The response to a scan has a current position, unless the scan fails.
+			scan := c.Send(http.MethodGet, "/v1/kv?limit=1&values=false", "")
+			if position := scan.Header.Get("Dbdb-Position"); position != "" {
+				w := newKeyedWrite(len(writes), position)
+				writes = append(writes, w)
+				w.sendAndCheck(c)
+			}
 		}
-		position := c.Send(http.MethodGet, "/v1/kv?limit=1&values=false", "").Header.Get("Dbdb-Position")
-		if position != "" {
-			w := newKeyedWrite(len(writes), position)
-			writes = append(writes, w)
-			w.send(c)
-		}
+		r.Think(10 * time.Millisecond)
 	}
 }
 
+// pickRecent returns one of the last 128 writes. The newer a write is, the likelier it is picked.
+func pickRecent(writes []*keyedWrite) *keyedWrite {
+	window := 1 << rand.IntN(8)
+	age := rand.IntN(min(len(writes), window))
+	return writes[len(writes)-1-age]
+}
+
+// newKeyedWrite draws a write for which a second execution would show. One write in 20 gets a forged position.
 func newKeyedWrite(number int, position string) *keyedWrite {
-	w := &keyedWrite{}
-	switch mathrand.IntN(4) {
-	case 0: // it may fail now, and would succeed after a later delete
-		w.body = `{"op":"set","key":"keyed/contended","value":"","if":0}`
-	case 1:
-		w.body = `{"op":"del","key":"keyed/contended"}`
-	default: // the key is rarely overwritten, so its index exposes a node that applied a duplicate
-		w.body = fmt.Sprintf(`{"op":"set","key":"keyed/%d","value":""}`, number%60)
+	const (
+		// The create fails while the key exists. A second execution after the delete would succeed.
+		createContended = `{"op":"set","key":"keyed/contended","value":"","if":0}`
+		deleteContended = `{"op":"del","key":"keyed/contended"}`
+		// With so many keys, each is rarely overwritten. Its index then exposes a node that applied a copy.
+		quietKeys = 60
+	)
+	setQuiet := fmt.Sprintf(`{"op":"set","key":"keyed/%d","value":""}`, number%quietKeys)
+	w := &keyedWrite{body: pick(createContended, deleteContended, setQuiet, setQuiet)}
+
+	clusterID, index, _ := strings.Cut(position, "-")
+	forgeries := []string{
+		"00000000-" + index,                // from another cluster
+		clusterID + "-" + index + "000000", // from the future
 	}
-	cluster, index, _ := strings.Cut(position, "-")
-	switch mathrand.IntN(40) {
-	case 0:
-		position, w.invalid = "00000000-"+index, true
-	case 1:
-		position, w.invalid = cluster+"-"+index+"000000", true
+	if k := rand.IntN(20 * len(forgeries)); k < len(forgeries) {
+		position = forgeries[k]
+		w.isForged = true
 	}
 	w.header = run.IdempotencyKey()
 	w.header.Set("Dbdb-Position", position)
 	return w
 }
 
-// send sends one more copy, which must get the first result, or none.
-func (w *keyedWrite) send(c *run.HTTPClient) {
+// sendAndCheck sends one more copy of the write. If the copy gets a result, that must be the first result.
+func (w *keyedWrite) sendAndCheck(c *run.HTTPClient) {
 	resp := c.SendWith(w.header, http.MethodPost, "/apply", w.body)
 	if resp.Outcome != history.Succeeded {
-		return
+		return // A fault may fail any copy, and the cluster may reject an old position. A failed condition is a result.
 	}
-	index, deduplication := resp.Header.Get("Dbdb-Index"), resp.Header.Get("Dbdb-Idempotency")
-	resp.Op = resp.As("%s at position %s → %d, index %s, %s", w.body, w.header.Get("Dbdb-Position"), resp.Status, index, deduplication)
+	index := resp.Header.Get("Dbdb-Index")
+	resp.Op = resp.As("%s at position %s → %d, index %s, %s",
+		w.body, w.header.Get("Dbdb-Position"), resp.Status, index, resp.Header.Get("Dbdb-Idempotency"))
+
 	c.Checked(history.ExactlyOnce, 1)
 	switch {
-	case w.invalid:
-		c.Violate(verdict.WrongResult, history.ExactlyOnce, "a write was executed although its position is from the future, or from another cluster", resp.Op)
-	case w.first.Status == 0:
+	case w.isForged:
+		summary := "a write was executed although its position is from the future, or from another cluster"
+		c.Violate(verdict.WrongResult, history.ExactlyOnce, summary, resp.Op)
+	case w.first.Status == noResponse:
 		w.first = resp
 	case resp.Status != w.first.Status || index != w.first.Header.Get("Dbdb-Index"):
-		c.Violate(verdict.WrongResult, history.ExactlyOnce, "two copies of a keyed write got different results", w.first.Op, resp.Op)
+		summary := "two copies of a keyed write got different results"
+		c.Violate(verdict.WrongResult, history.ExactlyOnce, summary, w.first.Op, resp.Op)
 	}
 }

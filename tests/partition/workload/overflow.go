@@ -1,0 +1,81 @@
+package workload
+
+// This file takes scans and watches past two size limits, which the small values of the other writes never reach: the
+// bytes in a page, and the bytes in a node's change buffer. That buffer holds the recent changes, from which a watch
+// can resume. The functions here only record what they see. Package model checks that nothing was skipped.
+
+import (
+	"net/http"
+	"strings"
+
+	"dbdb/tests/partition/history"
+	"dbdb/tests/partition/model"
+	"dbdb/tests/partition/run"
+	"dbdb/tests/testkit"
+)
+
+const mebibyte = 1 << 20
+
+// overflowInSomeSeeds runs after the faults, because so much data would block a slow link. The data is also slow to
+// simulate, so one seed in 32 overflows the change buffer, and one seed in 8 overflows a page.
+func overflowInSomeSeeds(r *run.Env, writer user, gen *generator) {
+	if !r.World.HasRoom() {
+		return
+	}
+	if r.Seed%32 == 30 {
+		c := r.NewHTTPClient(history.Watches, "late watcher", 0, run.NodeTimeout)
+		overflowChangeBuffer(c, writer, gen)
+	}
+	if r.Seed%8 == 1 {
+		overflowPage(writer, gen)
+	}
+}
+
+// overflowChangeBuffer resumes watches after the change buffer has dropped some of the changes that they missed. Each
+// watch starts from another index, so some resume just before the oldest remaining change, and some just after it.
+func overflowChangeBuffer(c *run.HTTPClient, writer user, gen *generator) {
+	const (
+		watchCount      = 5
+		changeBufferMiB = 16
+	)
+	filler := strings.Repeat("x", mebibyte)
+	changeWatchedKey := func() {
+		writer.write([]model.Action{{Kind: model.SetKey, Key: hotKeys[0], Value: gen.uniqueValue()}})
+	}
+
+	var watches []*watch
+	for k := range changeBufferMiB + 2 {
+		if k < watchCount {
+			w := &watch{
+				HTTPClient:   c,
+				watchOptions: watchOptions{moves: true}, // Each of its streams then ends after a second.
+				query:        model.Query{Prefix: appPrefix},
+				since:        "0-0",
+			}
+			w.stream(c.Ctx, scanPath(w.query)) // The scan gives the watch its resume token.
+			watches = append(watches, w)
+			changeWatchedKey()
+		}
+		// The condition of this write fails, so the store does not grow. The write fills the change buffer anyway.
+		c.SendWith(http.Header{"If-Match": {etag(1)}}, http.MethodPut, keyPath("filler"), filler)
+	}
+	changeWatchedKey() // A node trims its change buffer only when a key changes.
+
+	testkit.Concurrently(len(watches), func(k int) {
+		w := watches[k]
+		w.stream(c.Ctx, watchPath(w.query)+sinceParameter+w.since)
+		w.goroutines.Wait()
+		c.Recorded.AddView(w.batches...)
+	})
+}
+
+// overflowPage stores two values that together exceed a page, and scans them.
+func overflowPage(u user, gen *generator) {
+	valueSizes := []int{mebibyte, 100}
+	for k, size := range valueSizes {
+		value := gen.uniqueValue()
+		value += strings.Repeat("x", size-len(value))
+		u.write([]model.Action{{Kind: model.SetKey, Key: coldKey(k), Value: value}})
+	}
+	u.scan(model.Query{Prefix: coldPrefix, Limit: manyKeys})
+}
