@@ -1,162 +1,69 @@
 package model
 
+// This file defines the reads and writes that clients record. history.go collects them, and model.go judges them.
+
 import (
 	"fmt"
 	"hash/crc32"
-	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"dbdb/tests/partition/history"
 )
 
-// This file defines what clients record of the data API. model.go judges that record.
+// --- Writes ---
 
-// Entry is what a response says about one key. Its index is 0 if the key does not exist.
-type Entry struct {
-	Key, Value string
-	Index      uint64
-	TTL        int
-	Deleted    bool // the entry is a watch's deletion, and index is that of the deletion
+// A Write is a request with one action, or a transaction.
+type Write struct {
+	history.Op
+	Guarantee string // the guarantee that is violated if the write goes wrong
+	Actions   []Action
+	Index     uint64 // the write's log index, or 0 if neither its response nor a read has shown the index
 }
 
-// These placeholders replace the fields that a response omits.
-const (
-	omittedValue = "?"
-	omittedTTL   = -1
-)
-
-// BinaryValue stands for a value that a response rejects as not being UTF-8.
-const BinaryValue = "(binary)"
-
-// IndexOnly returns the entry of a response that shows neither the value nor the TTL.
-func IndexOnly(key string, index uint64) Entry {
-	return Entry{Key: key, Index: index, Value: omittedValue, TTL: omittedTTL}
+// An Action is what a write does with one key.
+type Action struct {
+	Kind      string // SetKey, DeleteKey or CheckKey
+	Key       string
+	Value     string
+	TTL       int     // in seconds, or 0 for none
+	Condition *uint64 // If it is set, the key must have this index. The index 0 means that the key must not exist.
 }
 
-// Abbreviate replaces most of a long value with a checksum, which keeps histories and reports small.
-func Abbreviate(value string) string {
-	if len(value) <= 40 {
-		return value
-	}
-	return fmt.Sprintf("%.12s… %d bytes, CRC %x", value, len(value), crc32.ChecksumIEEE([]byte(value)))
-}
-
-func (e Entry) String() string {
-	switch {
-	case e.Deleted:
-		return fmt.Sprintf("%s deleted at index %d", e.Key, e.Index)
-	case e.Index == 0:
-		return "no " + e.Key
-	case e.Value == omittedValue:
-		return fmt.Sprintf("%s of index %d%s", e.Key, e.Index, describeTTL(e.TTL))
-	}
-	return fmt.Sprintf("%s=%q of index %d%s", e.Key, e.Value, e.Index, describeTTL(e.TTL))
-}
-
-func describeTTL(seconds int) string {
-	if seconds <= 0 {
-		return ""
-	}
-	return fmt.Sprint(" with TTL ", seconds)
-}
-
-// The kinds of actions, as POST /apply names them.
+// These are the kinds of action, as POST /apply names them.
 const (
 	SetKey    = "set"
 	DeleteKey = "del"
-	CheckKey  = "check"
+	CheckKey  = "check" // only tests its condition
 )
 
-// Action is what a write does with one key.
-type Action struct {
-	Kind, Key, Value string
-	TTL              int
-	Condition        *uint64 // the index that the key must have
-}
+// --- Reads ---
 
-func (a Action) String() string {
-	text := a.Kind + " " + a.Key
-	if a.Kind == SetKey {
-		text += fmt.Sprintf("=%q%s", a.Value, describeTTL(a.TTL))
-	}
-	if a.Condition != nil {
-		text += fmt.Sprint(" if ", *a.Condition)
-	}
-	return text
-}
-
-// Write is a request with one action, or a transaction.
-type Write struct {
-	history.Op
-	Guarantee string
-	Actions   []Action
-	Index     uint64 // is 0 unless its response or a read has shown it
-}
-
-// Describe lists the write's first actions, and its action on key.
-func (w *Write) Describe(key string) history.Op {
-	o := w.As("%s: %s", w.Text, excerpt(w.Actions, func(a Action) bool { return a.Key == key }))
-	if w.Index != 0 {
-		o.Text += fmt.Sprint(" → index ", w.Index)
-	}
-	return o
-}
-
-func excerpt[T fmt.Stringer](items []T, isRelevant func(T) bool) string {
-	const maxItems = 3
-	var shown []string
-	for k, item := range items {
-		if k < maxItems || isRelevant(item) && len(shown) < 2*maxItems {
-			shown = append(shown, item.String())
-		}
-	}
-	if len(shown) < len(items) {
-		shown = append(shown, fmt.Sprint(len(items)-len(shown), " more"))
-	}
-	return "[" + strings.Join(shown, ", ") + "]"
-}
-
-// Query selects the keys of a scan or a watch.
-type Query struct {
-	Prefix   string
-	Exact    bool // only the key that equals the prefix
-	After    string
-	Limit    int
-	KeysOnly bool
-	SkipTTLs bool // a backup leaves out the keys with a TTL
-}
-
-// Contains reports whether a key is in the query's range.
-func (q Query) Contains(key string) bool {
-	return key > q.After && strings.HasPrefix(key, q.Prefix) && (!q.Exact || key == q.Prefix)
-}
-
-// Read is a response that shows keys: that of a get, a failed condition or a scan, or one batch of a watch.
+// A Read is a response that shows keys. It may be the response to a get, to a scan, or to a write whose condition
+// failed, or it may be one batch of a watch.
 type Read struct {
 	history.Op
-	Guarantee string
+	Guarantee string // the guarantee that is violated if the read is wrong
 	Entries   []Entry
-	// Query is set for a scan or a watch, which also shows that the other keys in its range do not exist.
-	Query     *Query
-	More      bool   // the page ends at its last entry
-	IsChanges bool   // the entries are a watch's changes since its previous batch, and not a state
-	Index     uint64 // of the progress marker, or 0 if the response has none
-	Stale     bool   // the read need not show the writes that were acknowledged before its call
-	Applied   uint64 // a stale get shows at least this index
+
+	// Query is set for a scan or a watch. Such a read also shows that the other keys in its range do not exist, or, if
+	// IsChanges is set, that they did not change.
+	Query *Query
+	// More says that the read is a page that another page follows. It shows nothing about the keys after its last entry.
+	More bool
+	// IsChanges says that the entries are a watch's changes since its previous batch, and not a whole state.
+	IsChanges bool
+	// Index is the log index at which the read is current. The marker, which is the last line of a scan or a batch, has
+	// that index. Index is 0 if the client got no marker.
+	Index uint64
+
+	// Stale says that the read need not show the writes that were acknowledged before its call.
+	Stale bool
+	// Applied is the index that the node had applied. A stale get must show the state at this index, or a later state.
+	Applied uint64
 }
 
-// latest is the time by which a read took effect. The conditions of an unknown write may be tested at any time.
-func (r *Read) latest() time.Duration {
-	if r.Outcome == history.Unknown {
-		return history.Never
-	}
-	return r.Return
-}
-
-// Add appends a line of a scan or a watch.
+// Add appends an entry to a scan, or to a batch of a watch.
 func (r *Read) Add(e Entry) {
 	if r.Query.KeysOnly && e.Value == "" {
 		e.Value = omittedValue
@@ -164,51 +71,71 @@ func (r *Read) Add(e Entry) {
 	r.Entries = append(r.Entries, e)
 }
 
-// Describe lists the read's first entries, and its entry of key.
-func (r *Read) Describe(key string) history.Op {
-	o := r.As("%s → %s", r.Text, excerpt(r.Entries, func(e Entry) bool { return e.Key == key }))
-	if r.Index != 0 {
-		o.Text += fmt.Sprint(", marker ", r.Index)
+func (r *Read) hasMarker() bool { return r.Index != 0 }
+
+// latestEffect returns the time by which a read had taken effect. A read with an unknown outcome stands for the
+// conditions of a write whose response was lost, and the cluster may have tested those at any later time.
+func (r *Read) latestEffect() time.Duration {
+	if r.Outcome == history.Unknown {
+		return history.Never
 	}
-	if r.More {
-		o.Text += ", more"
-	}
-	return o
+	return r.Return
 }
 
-// History is all that the clients of the data API have sent and seen.
-type History struct {
-	IsComplete atomic.Bool // no more writes will begin
+// skipsKeyWithTTL reports whether the read leaves out a key that has this TTL.
+func (r *Read) skipsKeyWithTTL(ttl int) bool { return ttl != 0 && r.Query != nil && r.Query.SkipTTLs }
 
-	mu     sync.Mutex
-	writes []*Write
-	// views has the batches of each watch. Any other read is a view with one batch.
-	views [][]*Read
+// A Query selects the keys of a scan or a watch.
+type Query struct {
+	Prefix   string
+	Exact    bool   // Only the key that equals Prefix matches.
+	After    string // Only the keys that sort after this key match.
+	Limit    int    // the most keys in a page, or 0 for no limit
+	KeysOnly bool   // The response leaves out the values.
+	SkipTTLs bool   // The response leaves out the keys that have a TTL, as a backup does.
 }
 
-// AddWrite records a write that has returned.
-func (h *History) AddWrite(w Write) {
-	w.Actions = slices.Clone(w.Actions)
-	for k := range w.Actions {
-		w.Actions[k].Value = Abbreviate(w.Actions[k].Value)
+// Contains reports whether a key is in the query's range.
+func (q Query) Contains(key string) bool {
+	if q.Exact && key != q.Prefix {
+		return false
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.writes = append(h.writes, &w)
+	return key > q.After && strings.HasPrefix(key, q.Prefix)
 }
 
-// AddView records one read, or all batches of a watch.
-func (h *History) AddView(batches ...*Read) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if len(batches) > 0 {
-		h.views = append(h.views, batches)
+// --- Entries ---
+
+// An Entry is what a response says about one key.
+type Entry struct {
+	Key     string
+	Value   string // as [Abbreviate] returns it
+	Index   uint64 // the log index of the write that set the key, or 0 if the key does not exist
+	TTL     int    // in seconds, or 0 for none
+	Deleted bool   // The entry is a deletion that a watch shows, and Index is the index of that deletion.
+}
+
+// These placeholders stand for the fields that a response omits. They match any value and any TTL.
+const (
+	omittedValue = "?"
+	omittedTTL   = -1
+)
+
+// BinaryValue stands for a value that a node refused to send as JSON. It matches any value that is not UTF-8.
+const BinaryValue = "(binary)"
+
+// IndexOnly returns the entry for a response that shows neither the key's value nor its TTL.
+func IndexOnly(key string, index uint64) Entry {
+	return Entry{Key: key, Index: index, Value: omittedValue, TTL: omittedTTL}
+}
+
+// exists reports whether the key exists. It does not apply to a deletion, which is a change and not a state.
+func (e Entry) exists() bool { return e.Index != 0 }
+
+// Abbreviate replaces most of a long value with a checksum, which keeps histories and reports small.
+func Abbreviate(value string) string {
+	const maxLength = 40
+	if len(value) <= maxLength {
+		return value
 	}
-}
-
-// WritesSoFar returns the recorded writes, while clients may still add more.
-func (h *History) WritesSoFar() []*Write {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.writes
+	return fmt.Sprintf("%.12s… %d bytes, CRC %x", value, len(value), crc32.ChecksumIEEE([]byte(value)))
 }

@@ -1,5 +1,12 @@
 package model
 
+// This file is the reference store: it replays the log, and decides what a read may show at each index. It shares no
+// code with kvstore, so it does not share kvstore's bugs.
+//
+// Two kinds of change have no known index: expiries, and pending writes. A write is pending if it may have taken effect,
+// but no response has shown its index. The reference allows both kinds wherever no read contradicts them. It judges
+// each key on its own, so it would not notice half of a transaction that stays pending.
+
 import (
 	"maps"
 	"slices"
@@ -10,41 +17,46 @@ import (
 	"dbdb/tests/partition/history"
 )
 
-// reference is a plain store that keeps every version of every key. It shares no code with kvstore.
-//
-// Two kinds of changes have no known index: expiries, and pending writes. A write is pending if it may have taken
-// effect, but no client has seen any of its values. The reference allows both wherever no read contradicts them. It
-// judges each key on its own, so it would not notice half of a transaction that stays pending.
+// reference is a plain store that keeps every version of every key.
 type reference struct {
-	log      map[uint64]*Write
-	indexes  []uint64              // of the log, in order
-	keys     []string              // all that a write has named, in order
-	versions map[string][]*version // in log order
-	pending  map[string][]pendingAction
+	log      map[uint64]*Write          // the writes whose indexes are known
+	indexes  []uint64                   // the keys of log, sorted
+	keys     []string                   // every key that a write has named, sorted
+	versions map[string][]*version      // by key, in log order; in its first version, a key does not exist
+	pending  map[string][]pendingAction // by key
 }
 
-// version is the state of a key from one write until the next.
+// A version is the state of a key from one write until the next write.
 type version struct {
 	Entry
-	from  uint64
-	write *Write // nil before the key's first write
+	from  uint64 // the index of the write, even if the write deleted the key
+	write *Write // nil in a key's first version
 
+	// The check fills in these fields. They limit when the version can have vanished.
 	seenUntil uint64  // the highest index at which a client has seen the version
-	seenBy    []*Read // that client's view
-	missedBy  *Read   // the first read that found it gone
+	seenBy    []*Read // that client's read, or the batches of its watch
+	missedBy  *Read   // the first read that found the version gone
 }
 
+// wasMissedBefore reports whether another read had found the version gone before r was called.
+func (v *version) wasMissedBefore(r *Read) bool {
+	return v.missedBy != nil && v.missedBy.Return < r.Call
+}
+
+// A pendingAction belongs to a pending write. It may take effect at any time after the write's call, or never.
 type pendingAction struct {
 	Action
 	call time.Duration
 }
 
+// newReference replays the log. The writes are all that clients have sent, including the writes in the log.
 func newReference(log map[uint64]*Write, writes []*Write) *reference {
 	ref := &reference{log: log, versions: map[string][]*version{}, pending: map[string][]pendingAction{}}
 	for _, w := range writes {
+		isPending := w.Index == 0 && w.Outcome != history.Failed
 		for _, a := range w.Actions {
-			ref.versions[a.Key] = ref.versionsOf(a.Key)
-			if w.Index == 0 && w.Outcome != history.Failed {
+			ref.versions[a.Key] = ref.versionsOf(a.Key) // This gives a new key its first version.
+			if isPending {
 				ref.pending[a.Key] = append(ref.pending[a.Key], pendingAction{a, w.Call})
 			}
 		}
@@ -73,58 +85,106 @@ func (ref *reference) apply(index uint64, w *Write) {
 	}
 }
 
+// --- Looking up versions ---
+
+// at returns the version that a key had at an index.
+func (ref *reference) at(key string, index uint64) *version { return ref.during(key, index, index)[0] }
+
+// during returns the versions that a key had from one index to another, inclusive.
+func (ref *reference) during(key string, from, to uint64) []*version {
+	versions := ref.versionsOf(key)
+	firstAfter := func(index uint64) int {
+		return sort.Search(len(versions), func(k int) bool { return versions[k].from > index })
+	}
+	return versions[firstAfter(from)-1 : firstAfter(to)]
+}
+
+// versionsOf returns all versions of a key. A key that no write has named has one version, in which it does not exist.
 func (ref *reference) versionsOf(key string) []*version {
-	if versions, isWritten := ref.versions[key]; isWritten {
+	if versions, isNamed := ref.versions[key]; isNamed {
 		return versions
 	}
 	return []*version{{Entry: Entry{Key: key}}}
 }
 
-// during returns the versions that a key had from one index to another, inclusive.
-func (ref *reference) during(key string, from, to uint64) []*version {
-	versions := ref.versionsOf(key)
-	after := func(index uint64) int {
-		return sort.Search(len(versions), func(k int) bool { return versions[k].from > index })
+// withAbsentKeys returns a read's entries, plus an entry with index 0 for each key that a scan shows to be absent by
+// leaving it out. The read must show a whole state, and not changes.
+func (ref *reference) withAbsentKeys(r *Read) []Entry {
+	if r.Query == nil {
+		return r.Entries
 	}
-	return versions[after(from)-1 : after(to)]
+	entries := slices.Clone(r.Entries)
+	for _, key := range ref.keys {
+		if !r.Query.Contains(key) {
+			continue
+		}
+		k := sort.Search(len(r.Entries), func(k int) bool { return r.Entries[k].Key >= key })
+		isListed := k < len(r.Entries) && r.Entries[k].Key == key
+		isOnLaterPage := k == len(r.Entries) && r.More
+		if !isListed && !isOnLaterPage {
+			entries = append(entries, Entry{Key: key})
+		}
+	}
+	return entries
 }
 
-func (ref *reference) at(key string, index uint64) *version { return ref.during(key, index, index)[0] }
+// --- What a read may show ---
 
 // allows reports whether a read may show an entry as the key's state at an index.
 func (ref *reference) allows(r *Read, shown Entry, index uint64) bool {
 	v := ref.at(shown.Key, index)
 	switch {
-	case shown.Index == 0:
-		return v.Index == 0 || r.skips(v.TTL) || index > v.seenUntil && ref.mayHaveVanished(v, r)
+	case !shown.exists():
+		if !v.exists() || r.skipsKeyWithTTL(v.TTL) {
+			return true
+		}
+		return index > v.seenUntil && ref.mayHaveVanished(v, r)
 	case shown.Index != v.Index:
-		// Without a unique value, the entry may come from any pending write.
+		// Only a pending write can explain another index. A unique value would have put its write into the log, so the
+		// entry must lack such a value. Its index must also be free, and lie between the version and the read.
 		isAnonymous := shown.Value == omittedValue || shown.Value == BinaryValue || shown.Value == ""
-		isNew := ref.log[shown.Index] == nil && v.from < shown.Index && shown.Index <= index
-		return isAnonymous && isNew && ref.mayHaveBeenSet(shown.Key, r.latest())
-	case v.missedBy != nil && v.missedBy.Return < r.Call && !r.Stale:
-		return false
+		fitsLog := ref.log[shown.Index] == nil && v.from < shown.Index && shown.Index <= index
+		return isAnonymous && fitsLog && ref.mayHaveBeenSet(shown.Key, r.latestEffect())
+	case v.wasMissedBefore(r) && !r.Stale:
+		return false // A version that is gone stays gone.
 	}
-	isBinary := shown.Value == BinaryValue && !utf8.ValidString(v.Value)
-	hasValue := shown.Value == v.Value || shown.Value == omittedValue || isBinary
-	hasTTL := shown.TTL == v.TTL || shown.TTL == omittedTTL
-	return hasValue && hasTTL
+	isRightlyBinary := shown.Value == BinaryValue && !utf8.ValidString(v.Value)
+	valueMatches := shown.Value == v.Value || shown.Value == omittedValue || isRightlyBinary
+	ttlMatches := shown.TTL == v.TTL || shown.TTL == omittedTTL
+	return valueMatches && ttlMatches
 }
 
-// skips reports whether a read leaves out a key with this TTL.
-func (r *Read) skips(ttl int) bool { return ttl != 0 && r.Query != nil && r.Query.SkipTTLs }
+// firstDisallowed returns the first of the entries that a read may not show at an index.
+func (ref *reference) firstDisallowed(r *Read, entries []Entry, index uint64) (_ Entry, found bool) {
+	for _, e := range entries {
+		if !ref.allows(r, e, index) {
+			return e, true
+		}
+	}
+	return Entry{}, false
+}
 
-// mayHaveVanished reports whether a version may have expired before a read, or a pending write may have hidden it.
+// mayHaveVanished reports whether a version may have expired before a read, or a pending write may have hidden the key
+// from that read. Such a write deletes the key, or gives it a TTL that runs out or that makes a backup skip the key.
 func (ref *reference) mayHaveVanished(v *version, r *Read) bool {
-	by := r.latest()
-	mayHaveExpired := func(call time.Duration, ttl int) bool { return ttl != 0 && call+time.Duration(ttl)*time.Second <= by }
+	readAt := r.latestEffect()
+	mayHaveExpired := func(setAt time.Duration, ttl int) bool {
+		return ttl != 0 && setAt+time.Duration(ttl)*time.Second <= readAt
+	}
 	if v.write != nil && mayHaveExpired(v.write.Call, v.TTL) {
 		return true
 	}
 	return slices.ContainsFunc(ref.pending[v.Key], func(a pendingAction) bool {
-		mayApply := a.call <= by && (a.Condition == nil || *a.Condition >= v.Index)
-		return mayApply && (a.Kind == DeleteKey || mayHaveExpired(a.call, a.TTL) || r.skips(a.TTL))
+		// A condition that expects a later index may have held after another pending write.
+		conditionMayHold := a.Condition == nil || *a.Condition >= v.Index
+		hidesKey := a.Kind == DeleteKey || mayHaveExpired(a.call, a.TTL) || r.skipsKeyWithTTL(a.TTL)
+		return a.call <= readAt && conditionMayHold && hidesKey
 	})
+}
+
+// mayHaveBeenSet reports whether a pending write may have set a key by some time.
+func (ref *reference) mayHaveBeenSet(key string, by time.Duration) bool {
+	return slices.ContainsFunc(ref.pending[key], func(a pendingAction) bool { return a.call <= by && a.Kind == SetKey })
 }
 
 // pendingRemovals counts the pending writes that delete a key, or give it a TTL.
@@ -135,27 +195,4 @@ func (ref *reference) pendingRemovals(key string) (count int) {
 		}
 	}
 	return count
-}
-
-func (ref *reference) mayHaveBeenSet(key string, by time.Duration) bool {
-	return slices.ContainsFunc(ref.pending[key], func(a pendingAction) bool { return a.call <= by && a.Kind == SetKey })
-}
-
-// complete returns a read's entries, plus an empty entry for each key that the read shows to be absent.
-func (ref *reference) complete(r *Read) []Entry {
-	if r.Query == nil {
-		return r.Entries
-	}
-	entries := slices.Clone(r.Entries)
-	for _, key := range ref.keys {
-		if !r.Query.Contains(key) {
-			continue
-		}
-		k := sort.Search(len(r.Entries), func(k int) bool { return r.Entries[k].Key >= key })
-		isAfterLast := k == len(r.Entries)
-		if isAfterLast && !r.More || !isAfterLast && r.Entries[k].Key != key {
-			entries = append(entries, Entry{Key: key})
-		}
-	}
-	return entries
 }
