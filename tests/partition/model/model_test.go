@@ -70,7 +70,7 @@ func TestModelRejectsInvalidHistories(t *testing.T) {
 		{"an unknown delete comes and goes", "ok 2 x=a; unknown -x; get -x; get x=a@2", "came back"},
 		{"an unknown delete comes twice", "unknown -x; ok 2 x=a; get -x; ok 5 x=b; get -x", "more often"},
 		{"a key returns after a scan", "ok 2 x=a; unknown -x; scan 3; get x=a@2", "came back"},
-		{"a key returns after its expiry", "ok 2 x=brief; scan 2 x=brief@2; get -y; then 3 -x@3; get x=brief@2", "came back"},
+		{"an expired key returns", "ok 2 x=brief; scan 2 x=brief@2; get -y; then 3 -x@3; get x=brief@2", "came back"},
 
 		// A write takes effect whole, and only if its conditions hold.
 		{"an unknown delete cannot have won", "ok 2 x=a; unknown -x/1; get -x", "contradicts"},
@@ -107,7 +107,7 @@ func TestModelRejectsInvalidHistories(t *testing.T) {
 }
 
 func TestViolationHasOnlyTheOperationsThatContradict(t *testing.T) {
-	// In a long history, each write is followed by a read. One read shows the write before the last write.
+	// In a long history, each write is followed by a read. One read is outdated by one write.
 	const outdatedAt = 12
 	var operations []string
 	for index := 2; index < 40; index++ {

@@ -155,7 +155,7 @@ func (ref *reference) allows(r *Read, shown Entry, index uint64) bool {
 }
 
 // firstDisallowed returns the first of the entries that a read may not show at an index.
-func (ref *reference) firstDisallowed(r *Read, entries []Entry, index uint64) (_ Entry, found bool) {
+func (ref *reference) firstDisallowed(r *Read, entries []Entry, index uint64) (misfit Entry, found bool) {
 	for _, e := range entries {
 		if !ref.allows(r, e, index) {
 			return e, true

@@ -29,7 +29,8 @@ func TestEveryOperationIsModeled(t *testing.T) {
 		isExcused := unmodeled[op] != ""
 		if !isDrawn[op.String()] && !isExcused {
 			t.Errorf("the partition suite never sends %v: add it to generator.action, rawUser.write, clientOp "+
-				"and model's reference.apply, or give a reason in unmodeled (tests/partition/workload/generator_test.go)", op)
+				"and model's reference.apply, or give a reason in unmodeled "+
+				"(tests/partition/workload/generator_test.go)", op)
 		}
 	}
 }

@@ -41,7 +41,8 @@ func contendForLock(r *run.Env) {
 	var latest lastHolder
 	testkit.Concurrently(contenderCount, func(k int) {
 		link := &run.Link{Patient: k == 0} // The first contender never gives up early, whatever the seed.
-		c := contender{Env: r, name: fmt.Sprint("contender ", k+1), client: r.NewClient(k, link), link: link, latest: &latest}
+		name := fmt.Sprint("contender ", k+1)
+		c := contender{Env: r, name: name, client: r.NewClient(k, link), link: link, latest: &latest}
 		for r.Running() {
 			c.contend()
 			r.Think(20 * time.Millisecond)
@@ -49,7 +50,7 @@ func contendForLock(r *run.Env) {
 	})
 }
 
-// contend tries once to get the lock. If it succeeds, it holds the lock for a while, and releases it.
+// contend tries once to get the lock. If that succeeds, the contender holds the lock for a while, and releases it.
 func (c *contender) contend() {
 	hasSlowLink := run.OneIn(4)
 	if hasSlowLink {

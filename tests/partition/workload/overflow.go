@@ -50,7 +50,7 @@ func overflowChangeBuffer(c *run.HTTPClient, writer user, gen *generator) {
 				HTTPClient:   c,
 				watchOptions: watchOptions{moves: true}, // Each of its streams then ends after a second.
 				query:        model.Query{Prefix: appPrefix},
-				since:        "0-0",
+				since:        resetToken,
 			}
 			w.stream(c.Ctx, scanPath(w.query)) // The scan gives the watch its resume token.
 			watches = append(watches, w)

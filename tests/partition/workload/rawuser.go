@@ -135,7 +135,8 @@ func (u rawUser) parseGetResponse(req getRequest, resp run.Response) (entry mode
 // renew restarts a key's TTL. A renewal must be invisible to reads and watches, so the model is not told of it. The
 // workload in ttl.go checks that renewals work.
 func (u rawUser) renew(key string) {
-	// The key may have lost its TTL since the read, so any error is tolerated. A client without a guarantee does that.
+	// The key may have lost its TTL since the read, and the renewal then fails. A client without a guarantee
+	// reports no violation for an unexpected status.
 	tolerant := *u.HTTPClient
 	tolerant.Guarantee = ""
 	tolerant.Send(http.MethodPost, keyPath(key)+"?renew=true", "")

@@ -72,8 +72,9 @@ func newKeyedWrite(number int, position string) *keyedWrite {
 		"00000000-" + index,                // from another cluster
 		clusterID + "-" + index + "000000", // from the future
 	}
-	if k := rand.IntN(20 * len(forgeries)); k < len(forgeries) {
-		position = forgeries[k]
+	draw := rand.IntN(20 * len(forgeries))
+	if draw < len(forgeries) {
+		position = forgeries[draw]
 		w.isForged = true
 	}
 	w.header = run.IdempotencyKey()
@@ -85,7 +86,9 @@ func newKeyedWrite(number int, position string) *keyedWrite {
 func (w *keyedWrite) sendAndCheck(c *run.HTTPClient) {
 	resp := c.SendWith(w.header, http.MethodPost, "/apply", w.body)
 	if resp.Outcome != history.Succeeded {
-		return // A fault may fail any copy, and the cluster may reject an old position. A failed condition is a result.
+		// A fault may fail any copy, and the cluster may reject an old position. A response that reports a failed
+		// condition does not come here, because it is a result like any other.
+		return
 	}
 	index := resp.Header.Get("Dbdb-Index")
 	resp.Op = resp.As("%s at position %s → %d, index %s, %s",

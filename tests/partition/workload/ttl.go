@@ -45,7 +45,7 @@ func expireKeys(r *run.Env) {
 				key.awaitExpiry()
 			}
 			c.NextNode()
-			r.AwaitSilenceEnd() // Some faults need a cluster without writes.
+			r.AwaitSilenceEnd() // Package nemesis sometimes stops all writes for a while.
 		}
 	})
 }
@@ -93,7 +93,8 @@ func (k *expiringKey) checkNotEarly(notFound run.Response) {
 	k.Checked(k.Guarantee, 1)
 	if notFound.Return < k.lastExtension.Call+earliestExpiry {
 		summary := fmt.Sprintf("a key expired before its TTL of %v had passed on a slow clock", shortTTL)
-		k.Violate(verdict.WrongResult, k.Guarantee, summary, k.lastExtension, notFound.As("%s → not found", notFound.Text))
+		gone := notFound.As("%s → not found", notFound.Text)
+		k.Violate(verdict.WrongResult, k.Guarantee, summary, k.lastExtension, gone)
 	}
 }
 

@@ -29,7 +29,7 @@ var errAbandoned = errors.New("the function abandons its transaction")
 
 // update performs the actions with Update, and records each attempt as a write.
 //
-// Update returns no log index, but the model needs one. So the first action of every attempt sets the user's receipt
+// Update returns no log index, which the model needs. So the first action of every attempt sets the user's receipt
 // key. A read of that key then shows whether the write took effect, and at which index.
 func (u goUser) update(actions []model.Action) history.Outcome {
 	receiptKey := fmt.Sprint(appPrefix, "receipt/", u.gen.id)

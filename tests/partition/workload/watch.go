@@ -73,8 +73,7 @@ func runWatcher(r *run.Env, number int, options watchOptions) {
 	gen := newGenerator(r, 0)
 	for r.Ctx.Err() == nil && !r.Recorded.IsComplete.Load() {
 		w := watch{HTTPClient: c, watchOptions: options, goClient: goClient}
-		// The watch has no resume token, or a token that this cluster did not issue. It must begin with a reset.
-		w.since = pick("", "0-0", "00000000-5")
+		w.since = pick("", resetToken, foreignToken) // In each case, the watch must begin with the whole state.
 		w.query.Prefix = appPrefix + pick("", "a", "b")
 		if w.switchesKeys {
 			w.query = gen.keyRange()
@@ -98,7 +97,7 @@ type watch struct {
 	// mu protects the following fields. Only one goroutine appends to batches, and may read them without mu.
 	mu            sync.Mutex
 	batches       []*model.Read
-	writesChecked int // The watch lacks none of this many first writes of the history.
+	writesChecked int // how many of the recorded writes firstMissingWrite need not look at again
 }
 
 // run follows the keys until it is time to switch to other keys, or until the users have stopped writing. In the second

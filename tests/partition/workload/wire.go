@@ -20,8 +20,14 @@ import (
 
 // --- Requests ---
 
-// sinceParameter and a resume token follow a watchPath if the watch resumes.
-const sinceParameter = "&since="
+const (
+	// sinceParameter and a resume token follow a watchPath if the watch resumes.
+	sinceParameter = "&since="
+	// resetToken is the resume token that asks for the whole state.
+	resetToken = "0-0"
+	// foreignToken is a resume token of another cluster.
+	foreignToken = "00000000-5"
+)
 
 func keyPath(key string) string { return "/v1/kv/" + url.PathEscape(key) }
 
@@ -124,7 +130,7 @@ func readBatch(r *run.Env, in *json.Decoder, batch *model.Read) (since string, i
 		case line.Key != "":
 			value := model.Abbreviate(line.Value + string(line.Base64))
 			batch.Add(model.Entry{Key: line.Key, Value: value, Index: line.Index, TTL: line.TTL, Deleted: line.Deleted})
-		case line.Index == 0 && !batch.Stale: // Only a stale scan may come from a node that has applied nothing.
+		case line.Index == 0 && !batch.Stale: // The marker of a stale scan need not have an index.
 			evidence := r.Event(batch.Client, "%s", batch.Text)
 			r.Violate(verdict.WrongResult, batch.Guarantee, "a progress marker has no index", evidence)
 			return "", false
