@@ -19,10 +19,56 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// Go keeps up to eight keys in one group without hashing them, and splits a map into tables of 1024 slots.
-const smallMap, largeMap = 2, 2000
+// These tests check the random choices of the seeded runtime, which is the patched Go runtime of package simruntime.
+// A choice must repeat between two runs of a seed. But within a run, it must vary as it does in Go. Otherwise all nodes
+// would choose alike, and the suite would miss a state machine that is not deterministic.
 
-// packageMap exists before any seed.
+func TestTheSeededRuntimeLetsNodesDisagree(t *testing.T) {
+	needSeededRuntime(t)
+	for name, choose := range randomChoices {
+		choices := choicesOfNodes(t, choose)
+
+		assert.True(t, differ(choices), name)
+	}
+}
+
+func TestTheSeededRuntimeLetsANodeChangeItsChoices(t *testing.T) {
+	needSeededRuntime(t)
+	for name, choose := range randomChoices {
+		var choices []string
+		inSeed(t, func() {
+			for range samples {
+				choices = append(choices, choose())
+				time.Sleep(time.Millisecond)
+			}
+		})
+
+		assert.True(t, differ(choices), name)
+	}
+}
+
+// A student who prints a map while debugging must still get the same run.
+func TestTheSeededRuntimeRepeatsChoicesDespitePrintedMaps(t *testing.T) {
+	needSeededRuntime(t)
+	for name, choose := range randomChoices {
+		printAndChoose := func() string {
+			fmt.Fprintln(io.Discard, setOf(smallMap), orderOf(packageMap))
+			assert.NoError(t, json.NewEncoder(io.Discard).Encode(setOf(smallMap)))
+			return choose()
+		}
+
+		withoutPrinting := choicesOfNodes(t, choose)
+		withPrinting := choicesOfNodes(t, printAndChoose)
+
+		assert.True(t, slices.Equal(withoutPrinting, withPrinting), name) // A diff of the choices would be huge.
+	}
+}
+
+// Go lays out a map in three ways. It keeps up to eight keys in one group without hashing them, then uses one table,
+// and splits a map that needs more than 1024 slots into several tables.
+const smallMap, mediumMap, largeMap = 2, 100, 2000
+
+// packageMap is created before the runtime has a seed.
 var packageMap = setOf(largeMap)
 
 // randomChoices has the ways in which a state machine can fail to be deterministic. Each returns what it has chosen.
@@ -56,9 +102,10 @@ func orderOf(set map[int]bool) string {
 	return fmt.Sprint(keys)
 }
 
-// successorOfZero depends on the hash seed of a map with one table, but not on where the loop begins.
+// successorOfZero returns the key that a loop visits after the key 0. That depends on the map's hash seed, but not on
+// where the loop begins.
 func successorOfZero() string {
-	keys := slices.Collect(maps.Keys(setOf(100)))
+	keys := slices.Collect(maps.Keys(setOf(mediumMap)))
 	next := slices.Index(keys, 0) + 1
 	return fmt.Sprint(keys[next%len(keys)])
 }
@@ -74,6 +121,7 @@ func orderOfSyncMap() (order string) {
 	return order
 }
 
+// selectedCase returns which of two ready cases a select takes.
 func selectedCase() string {
 	closed := make(chan struct{})
 	close(closed)
@@ -92,10 +140,11 @@ func inSeed(t *testing.T, f func()) {
 	synctest.Test(t, func(*testing.T) { f() })
 }
 
-// samples is large because even without the overlay, seven of eight loops over two keys begin with the first key.
+// samples is the number of choices that a test compares. It is large because even in Go's own runtime,
+// seven of eight loops over two keys begin with the first key.
 const samples = 100
 
-// choicesOfNodes lets many goroutines choose at the same instant, as nodes do that apply the same entry.
+// choicesOfNodes lets many goroutines choose at the same instant, like nodes that apply the same entry.
 func choicesOfNodes(t *testing.T, choose func() string) []string {
 	choices := make([]string, samples)
 	inSeed(t, func() {
@@ -108,37 +157,5 @@ func choicesOfNodes(t *testing.T, choose func() string) []string {
 	return choices
 }
 
+// differ reports whether any two choices are different.
 func differ(choices []string) bool { return slices.Min(choices) != slices.Max(choices) }
-
-func TestTheSeededRuntimeLetsNodesDisagree(t *testing.T) {
-	needSeededRuntime(t)
-	for name, choose := range randomChoices {
-		assert.True(t, differ(choicesOfNodes(t, choose)), name)
-	}
-}
-
-func TestTheSeededRuntimeLetsANodeChangeItsChoices(t *testing.T) {
-	needSeededRuntime(t)
-	for name, choose := range randomChoices {
-		var choices []string
-		inSeed(t, func() {
-			for range samples {
-				choices = append(choices, choose())
-				time.Sleep(time.Millisecond)
-			}
-		})
-		assert.True(t, differ(choices), name)
-	}
-}
-
-func TestTheSeededRuntimeRepeatsChoicesDespitePrintedMaps(t *testing.T) {
-	needSeededRuntime(t)
-	for name, choose := range randomChoices {
-		printAndChoose := func() string {
-			fmt.Fprintln(io.Discard, setOf(smallMap), orderOf(packageMap))
-			assert.NoError(t, json.NewEncoder(io.Discard).Encode(setOf(smallMap)))
-			return choose()
-		}
-		assert.True(t, slices.Equal(choicesOfNodes(t, choose), choicesOfNodes(t, printAndChoose)), name)
-	}
-}

@@ -1,8 +1,21 @@
 // Package partition tests dbdb's guarantees on whole nodes under combined faults, in the style of Jepsen. Run it with
 // make partition. tests/README.md explains how to read a failure, and follows one guarantee as a worked example.
 //
-// A run starts a cluster. Workloads then use the cluster and check its guarantees, while a nemesis injects faults. A
-// seed selects the run's world (its configuration) and its faults. A campaign runs many seeds, and shrinks a failure.
+// A run starts a cluster. Workloads then use the cluster and check its guarantees, while a nemesis injects faults.
+//
+// # Terms
+//
+//   - A seed is a number that determines a run in virtual time: its world, which is its configuration, and its faults.
+//   - A campaign runs many seeds, each in a child process.
+//   - A part is a piece of a seed that can be left out: a fault, a workload or a feature of the world. Parts have names
+//     such as fault:2, load:locks and world:tls.
+//   - To shrink a failing seed is to leave out the parts that its failure does not need.
+//   - A timing is a number that selects one of the orders in which a seed's goroutines can run.
+//   - A site is a line of dbdb that uses a mutex, an atomic variable or a channel.
+//   - An interrupt is a short sleep that the suite forces on a goroutine at a site, to expose a race.
+//   - The seeded runtime is the patched Go runtime of package simruntime, with which a seed repeats exactly.
+//
+// # Packages
 //
 // Each package imports only packages below it:
 //
@@ -24,6 +37,20 @@
 //
 // Package judge uses cluster and history to judge any other store, for make partition BIN=PROGRAM.
 //
-// Begin with workload/queue.go, which checks one guarantee from beginning to end. Then read the function simulate in
-// this package, which is one whole run. The comments of packages workload and nemesis say how to add a guarantee and a fault.
+// # Files
+//
+// Begin with workload/queue.go, which checks one guarantee from beginning to end. The comments of packages workload
+// and nemesis say how to add a guarantee and a fault. Then read the files of this package:
+//
+//   - seed.go: one whole run in virtual time.
+//   - options.go: the values of the flags.
+//   - campaign.go: many seeds, and their totals.
+//   - child.go: the process of one seed.
+//   - messages.go: what that process tells the campaign while it runs.
+//   - parts.go: the names of a seed's parts.
+//   - trial.go: a seed with only some of its parts, and the result of running it.
+//   - explain.go: what a campaign does with the failure that it shows.
+//   - shrink.go: the search for a smaller failing run.
+//   - interrupts.go: the interrupts.
+//   - race.go: the search for the interrupt that a failure needs.
 package partition

@@ -10,17 +10,25 @@ import (
 	"dbdb/tests/testkit"
 )
 
-// A panic leaves no result. So a child process tells its parent at once whatever explains a failure, in messages among
-// its other output.
+// This file has the messages that a child process, which runs one seed, sends to the campaign that started it. A panic
+// would keep the child from writing its result, so the child prints whatever explains a failure as soon as it happens.
+//
+// A message is one line among the child's other output. It has a kind and a value in JSON:
+//
+//	part "fault:2"
 
 // messageKind is the first word of the lines that carry a value of type T.
 type messageKind[T any] string
 
 const (
-	partMessage      messageKind[string]            = "part"      // a part of the seed that the run has reached
-	interruptMessage messageKind[interrupt]         = "interrupt" // a few of the run's interrupts
-	violationMessage messageKind[history.Violation] = "violation" // the first violation of a guarantee, or a graver one
-	stepMessage      messageKind[timeline.Event]    = "step"      // a step of a node; only -debug records them, which is slow
+	// partMessage names a part of the seed, such as a fault or a workload, that the run has reached.
+	partMessage messageKind[string] = "part"
+	// interruptMessage says where a goroutine was interrupted. The child reports only a few of its interrupts.
+	interruptMessage messageKind[interrupt] = "interrupt"
+	// violationMessage has the first violation of a guarantee, or a later violation that is graver.
+	violationMessage messageKind[history.Violation] = "violation"
+	// stepMessage has one step of a node. Recording steps is slow, so only a child with -debug sends them.
+	stepMessage messageKind[timeline.Event] = "step"
 )
 
 // send prints a message if this process is a child.
@@ -33,17 +41,27 @@ func (kind messageKind[T]) send(value T) {
 	fmt.Printf("%s %s\n", kind, encoded)
 }
 
-// cut separates the messages of this kind in a child's output from the other lines.
+// cut returns the values of this kind's messages in a child's output, and all other lines. A message that a crash has
+// cut short counts as one of the other lines.
 func (kind messageKind[T]) cut(output string) (values []T, rest string) {
-	var other strings.Builder
+	var otherLines strings.Builder
 	for line := range strings.Lines(output) {
-		var value T
-		encoded, isMessage := strings.CutPrefix(line, string(kind)+" ")
-		if isMessage && json.Unmarshal([]byte(encoded), &value) == nil {
+		value, ok := kind.parse(line)
+		if ok {
 			values = append(values, value)
 		} else {
-			other.WriteString(line)
+			otherLines.WriteString(line)
 		}
 	}
-	return values, other.String()
+	return values, otherLines.String()
+}
+
+// parse returns false unless the line is a whole message of this kind.
+func (kind messageKind[T]) parse(line string) (value T, ok bool) {
+	encoded, hasKind := strings.CutPrefix(line, string(kind)+" ")
+	if !hasKind {
+		return value, false
+	}
+	err := json.Unmarshal([]byte(encoded), &value)
+	return value, err == nil
 }

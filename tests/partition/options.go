@@ -12,21 +12,35 @@ import (
 	"dbdb/tests/partition/nemesis"
 )
 
-// options are the values of the command line's flags, which flags_test.go defines and explains.
+// This file has the suite's options. It derives a seed's configuration from them, and turns them back into flags for a
+// child process or for a user who wants to repeat a run.
+
+// options are the values of the command line's flags, which flags_test.go defines. A zero value means the default.
 type options struct {
-	seed                 uint64
-	seeds, repeat, nodes int
-	duration             time.Duration
-	backend, faults      string
-	until, only          string
-	timing               uint64
-	interrupts           int
-	debug, verbose       bool
-	core, program        string
-	report, coverDir     string
+	// These options say how much to run.
+	backend  string        // virtual or processes
+	seed     uint64        // the first seed
+	seeds    int           // the exact number of seeds
+	duration time.Duration // the least real time to run for (-for)
+	repeat   int           // the number of runs of each seed
+
+	// These options change what a seed does.
+	nodes      int    // the size of the cluster
+	faults     string // text that a fault's name must contain
+	until      string // the only guarantee whose violation ends a run
+	only       string // the parts of the seed to keep, separated by commas: see parts.go
+	timing     uint64 // the choice of an order in which goroutines run
+	interrupts int    // the greatest number of interrupts: see interrupts.go
+
+	// These options concern input and output.
+	debug, verbose bool
+	core           string // the file with the results of the earlier checks of package raft
+	program        string // the store to judge instead of dbdb (-bin)
+	report         string // the path of the HTML report
+	coverDir       string // the directory for the children's coverage data
 }
 
-// selection returns the flags that change what a seed means.
+// selection returns the flags that change what a seed does, if they are set. A child or a rerun must get them too.
 func (o options) selection() (flags []string) {
 	add := func(name, value, unset string) {
 		if value != unset {
@@ -42,7 +56,8 @@ func (o options) selection() (flags []string) {
 	return flags
 }
 
-// world returns the world of a virtual seed, before -only reduces it.
+// world returns the configuration that a virtual seed draws, before -only reduces it. Interrupts and small structures
+// are available only in a build by package simruntime.
 func (o options) world(seed uint64) cluster.World {
 	w := cluster.DrawWorld(seed)
 	w.Nodes = cmp.Or(o.nodes, w.Nodes)
@@ -51,13 +66,15 @@ func (o options) world(seed uint64) cluster.World {
 	return w
 }
 
+// selectFaults returns the faults that -faults selects. It modifies its argument.
 func (o options) selectFaults(faults []nemesis.Fault) []nemesis.Fault {
 	return slices.DeleteFunc(faults, func(f nemesis.Fault) bool { return !strings.Contains(f.Name, o.faults) })
 }
 
-func (o options) rerunCommand(backend string, seed uint64, more ...string) string {
+// rerunCommand returns the shell command with which a user repeats a run.
+func (o options) rerunCommand(backend string, seed uint64, moreFlags ...string) string {
 	flags := fmt.Sprintf("-backend %s -seed %d", backend, seed)
-	for _, f := range append(o.selection(), more...) {
+	for _, f := range append(o.selection(), moreFlags...) {
 		if strings.Contains(f, " ") {
 			f = `"` + f + `"`
 		}
@@ -65,17 +82,21 @@ func (o options) rerunCommand(backend string, seed uint64, more ...string) strin
 	}
 	switch {
 	case backend == history.ProcessesBackend:
-		return fmt.Sprintf("make partition FOR=%v FLAGS='%s'  # the same faults, but timing varies", o.processesDuration(), flags)
+		return fmt.Sprintf("make partition FOR=%v FLAGS='%s'", o.processesDuration(), flags) + timingVaries
 	case seedRuntime == nil:
-		return fmt.Sprintf("make partition EXACT=0 FLAGS='%s -seeds 1'  # the same faults, but timing varies", flags)
+		return fmt.Sprintf("make partition EXACT=0 FLAGS='%s -seeds 1'", flags) + timingVaries
 	}
 	return fmt.Sprintf("make partition FLAGS='%s -seeds 1'", flags)
 }
 
-// sharesTime reports whether both backends run for a given time. Most of that time then goes to the virtual backend,
-// which injects many more faults per second.
+// timingVaries is the shell comment after a command that cannot repeat a run exactly.
+const timingVaries = "  # the same faults, but timing varies"
+
+// sharesTime reports whether -for applies to both backends, because -backend selects neither.
 func (o options) sharesTime() bool { return o.backend == "" && o.duration != 0 }
 
+// processesDuration returns how long real processes run. If both backends run, the processes get less time, because
+// the virtual backend injects many more faults per second.
 func (o options) processesDuration() time.Duration {
 	if o.sharesTime() {
 		return (o.duration / 3).Truncate(time.Second)

@@ -21,6 +21,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// This file has the suite's entry points. make partition runs TestGuarantees. Its campaign runs TestSeed once for each
+// seed, in a child process of this same test binary. doc.go defines the terms.
+
 const (
 	// defaultSeeds is a campaign's minimum number of seeds, unless -seeds is set.
 	defaultSeeds = 24
@@ -42,54 +45,68 @@ func TestMain(m *testing.M) {
 	fmt.Print(&conclusion)
 }
 
-// saveResult returns a child's result to its parent.
-func saveResult(t *testing.T, r history.Result) {
-	encoded, err := json.Marshal(r)
-	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(os.Getenv(resultVariable), encoded, 0o600))
-}
-
-// TestGuarantees is make partition.
+// TestGuarantees checks every guarantee under faults: first with many seeds in virtual time, and then on real
+// processes. The backends take turns, because the seeds would starve the processes of CPU time.
 func TestGuarantees(t *testing.T) {
-	switch {
-	case flags.seed != 0:
-	case flags.duration == 0 && flags.seeds == 0:
-		flags.seed = 1
-	default:
-		flags.seed = 1 + rand.Uint64N(1_000_000_000)
+	flags.seed = firstSeed()
+	if isChild() { // The parent has started this test again, in the namespaces that real processes need.
+		checkProcesses(t)
+		return
 	}
+
 	progress := io.Discard
-	if !isChild() && (flags.report != "" || flags.verbose) {
+	if flags.report != "" || flags.verbose {
 		progress = os.Stderr
 		fmt.Fprintf(progress, "Injecting faults from -seed %d\n", flags.seed)
 	}
-	if !isChild() && flags.report != "" { // an interrupt ends this process without a verdict
+	if flags.report != "" { // After Ctrl-C, the previous run's report must not pass for this run's.
 		require.NoError(t, report.WriteUnfinished(flags.report, flags.seed))
 	}
+
 	core := loadCore(t)
 	var results []history.Result
-	if !isChild() && flags.backend != history.ProcessesBackend {
+	if flags.backend != history.ProcessesBackend {
 		results = append(results, runCampaign(t, progress, verdict.Gravest(core...)))
 	}
-	// The backends take turns, because the seeds would starve the processes of CPU time.
-	if useProcesses() && !slices.ContainsFunc(results, history.Result.HasEndedEarly) {
-		faults := flags.selectFaults(nemesis.CommonFaults())
-		results = append(results, onProcesses(t, func(t *testing.T, n *nemesis.Nemesis) {
-			if len(faults) == 0 {
-				t.Skip("cannot inject any of the selected faults")
-			}
-			go n.ShowProgress(max(20*time.Second, flags.duration/10))
-			n.Exercise(workload.All, func() { n.InjectRounds(faults, flags.processesDuration(), !flags.sharesTime()) })
-		})...)
+	if !slices.ContainsFunc(results, history.Result.HasEndedEarly) {
+		results = append(results, checkProcesses(t)...)
 	}
-	if !isChild() {
-		conclude(t, report.Report{Core: core, Results: results})
-	}
+	conclude(t, report.Report{Core: core, Results: results})
 }
 
-// loadCore returns the tallies of the stages that have run before the suite.
+// firstSeed returns -seed, if it is set. Otherwise a plain go test always runs the same seeds, while a run with -for or
+// -seeds explores new seeds.
+func firstSeed() uint64 {
+	switch {
+	case flags.seed != 0:
+		return flags.seed
+	case flags.duration == 0 && flags.seeds == 0:
+		return 1
+	}
+	return 1 + rand.Uint64N(1_000_000_000)
+}
+
+// checkProcesses runs all workloads on real processes under the selected faults. It returns no result if the flags or
+// the machine exclude that backend.
+func checkProcesses(t *testing.T) []history.Result {
+	if !useProcesses() {
+		return nil
+	}
+	faults := flags.selectFaults(nemesis.CommonFaults())
+	return onProcesses(t, func(t *testing.T, n *nemesis.Nemesis) {
+		if len(faults) == 0 {
+			t.Skip("cannot inject any of the selected faults")
+		}
+		progressInterval := max(20*time.Second, flags.duration/10)
+		go n.ShowProgress(progressInterval)
+		everyFault := !flags.sharesTime()
+		n.Exercise(workload.All, func() { n.InjectRounds(faults, flags.processesDuration(), everyFault) })
+	})
+}
+
+// loadCore returns the results of the checks of package raft that make partition has run before the suite.
 func loadCore(t *testing.T) []verdict.Tally {
-	if flags.core == "" || isChild() {
+	if flags.core == "" {
 		return nil
 	}
 	tallies, err := verdict.Load(flags.core)
@@ -97,8 +114,17 @@ func loadCore(t *testing.T) []verdict.Tally {
 	return tallies
 }
 
-func runCampaign(t *testing.T, progress io.Writer, inCore *verdict.Finding) history.Result {
-	c := campaign{options: flags, minSeeds: defaultSeeds, maxSeeds: enoughSeeds, dir: t.TempDir(), progress: progress, inCore: inCore}
+// runCampaign runs the seeds that the flags ask for. It fails the test if the flags have selected a fault or an
+// interrupt that never happened, because such a pass would prove nothing.
+func runCampaign(t *testing.T, progress io.Writer, coreFinding *verdict.Finding) history.Result {
+	c := campaign{
+		options:     flags,
+		minSeeds:    defaultSeeds,
+		maxSeeds:    enoughSeeds,
+		dir:         t.TempDir(),
+		progress:    progress,
+		coreFinding: coreFinding,
+	}
 	if testing.Short() {
 		c.minSeeds = shortSeeds
 	}
@@ -107,12 +133,15 @@ func runCampaign(t *testing.T, progress io.Writer, inCore *verdict.Finding) hist
 		c.duration = 0
 	}
 	r := c.run()
-	r.Partial = flags.seeds != 0 && flags.seeds < enoughSeeds || flags.faults != "" || flags.only != ""
+	hasFewSeeds := flags.seeds != 0 && flags.seeds < enoughSeeds
+	r.Partial = hasFewSeeds || flags.faults != "" || flags.only != ""
+	if r.Failed() {
+		return r
+	}
 	switch {
-	case r.Failed():
-	case !c.injected && flags.only == "":
+	case !c.hasInjectedFault && flags.only == "":
 		t.Error("no seed's world allowed any of the selected faults")
-	case !c.interrupted && len(flags.onlySites()) > 0:
+	case !c.hasInterrupted && len(flags.onlySites()) > 0:
 		t.Error("no goroutine was interrupted at the site that -only names: has an edit moved it?")
 	}
 	return r
@@ -128,7 +157,7 @@ func TestSeed(t *testing.T) {
 	require.True(t, isOneVirtualRun, "TestSeed runs one virtual seed, once: use TestGuarantees")
 	r := simulate(t, flags)
 	r.Rerun = flags.rerunCommand(history.VirtualBackend, flags.seed)
-	r.Partial = true
+	r.Partial = true // One seed need not exercise every guarantee.
 	if isChild() {
 		saveResult(t, r)
 		return
@@ -137,17 +166,26 @@ func TestSeed(t *testing.T) {
 	conclude(t, report.Report{Results: []history.Result{r}})
 }
 
-// conclude prints the verdicts, and writes the report.
+// saveResult returns a child's result to its parent.
+func saveResult(t *testing.T, r history.Result) {
+	encoded, err := json.Marshal(r)
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(os.Getenv(resultVariable), encoded, 0o600))
+}
+
+// conclude passes or fails the test, and adds the summary to the conclusion. It writes the HTML report if -report asks
+// for it, or after a failure.
 func conclude(t *testing.T, r report.Report) {
 	require.NotEmpty(t, r.Results, "no backend ran, so no guarantee was exercised")
 	r.HasTestFailed = t.Failed()
-	defer r.PrintSummary(&conclusion) // also if the report cannot be written
+	defer r.PrintSummary(&conclusion) // The user gets the summary even if the report cannot be written.
 	if r.Failed() {
 		t.Fail()
 	}
 	path := flags.report
 	if path == "" && t.Failed() {
-		path = filepath.Join(os.TempDir(), fmt.Sprintf("dbdb-partition-%d.html", r.GravestFirst()[0].Seed))
+		gravest := r.GravestFirst()[0]
+		path = filepath.Join(os.TempDir(), fmt.Sprintf("dbdb-partition-%d.html", gravest.Seed))
 	}
 	if path != "" {
 		require.NoError(t, r.Write(path))

@@ -1,7 +1,6 @@
 package partition
 
 import (
-	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -9,25 +8,39 @@ import (
 	"time"
 
 	"dbdb/tests/partition/cluster"
-	"dbdb/tests/partition/history"
 	"dbdb/tests/partition/nemesis"
 )
 
-// A seed consists of named parts: faults, the steps of storms, workloads, features of the world, and the sites that it
-// interrupts. The flag -only selects some of them. If it selects world:interrupts but no site, the seed picks the sites.
-//
-// A site has two names. Its line means the same in every run of one build, which shrinking needs. Its number means the
-// same in every build of one run, which a user needs who adds a print statement and repeats the run.
+// This file names the parts of a seed, which are the pieces that a run can leave out. The flag -only lists the parts to
+// keep, as in -only=fault:2,load:locks. Shrinking searches for the shortest such list that still fails.
+
+// The name of a part begins with its kind.
+const (
+	faultPrefix = "fault:" // fault:2 is the seed's second fault.
+	stepPrefix  = "step:"  // step:2.1 is the first step of that fault, if it is a storm of overlapping faults.
+	loadPrefix  = "load:"  // load:locks is a workload.
+	worldPrefix = "world:" // world:tls is a feature of the seed's world, which is its configuration.
+
+	// A site is a line at which a goroutine can be interrupted, and it has two names. Shrinking uses the line, as in
+	// line:kvstore/queue.go:101, which means the same in every run of one build. A user gets the site's number, as in
+	// site:37, which means the same in one run even after an added print statement has moved the line.
+	linePrefix = "line:"
+	sitePrefix = "site:"
+)
 
 const (
+	// bootstrapStormPart is the storm of faults that some worlds have while the cluster forms.
+	bootstrapStormPart = "fault:0"
+	// interruptsPart turns interrupts on. Unless -only also names a site, the seed picks the sites.
 	interruptsPart = "world:interrupts"
-	linePrefix     = "line:"
-	sitePrefix     = "site:"
+	// noParts is the value of -only that keeps nothing. An empty value would keep everything.
+	noParts = "none"
 )
 
 func sitePart(number int) string { return fmt.Sprint(sitePrefix, number) }
 
-// includes reports whether this run has a part.
+// includes reports whether this run has a part. If it does, a child tells its parent, which so learns the parts that
+// shrinking can leave out.
 func (o options) includes(part string) bool {
 	if o.only != "" && !slices.Contains(strings.Split(o.only, ","), part) {
 		return false
@@ -46,27 +59,44 @@ func (o options) onlySites() (parts []string) {
 	return parts
 }
 
-// isPart reports whether any seed can have a part of this name.
+// numberedPart matches the names of the parts that do not belong to the world.
+var numberedPart = regexp.MustCompile(
+	fmt.Sprintf(`^(fault:[0-%d]|step:[\d.]+|site:\d+|line:\S+\.go:\d+)$`, nemesis.FaultsPerSeed))
+
+// isPart reports whether -only accepts a name.
 func isPart(name string) bool {
-	found := regexp.MustCompile(fmt.Sprintf(`^(none|fault:[0-%d]|step:[\d.]+|site:\d+|line:\S+\.go:\d+)$`, nemesis.FaultsPerSeed)).MatchString(name)
-	fullWorld := cluster.World{Nodes: 5, TLS: true, Balanced: true, Impatient: true, SmallWindow: true, Interrupts: true, Quota: 1}
-	fullWorld.SmallStructures = true
-	fullWorld.ElectionTimeouts = []time.Duration{time.Second}
-	reduceWorld(fullWorld, func(part string) bool {
-		found = found || part == name
-		return true
-	})
-	return found
+	return name == noParts || numberedPart.MatchString(name) || slices.Contains(worldParts(), name)
 }
 
-// reduceWorld returns the world with only the parts that keep accepts.
+// worldParts returns the names of all optional workloads and features. It collects them from reduceWorld, which asks
+// about each part of a world that has everything.
+func worldParts() (parts []string) {
+	everything := cluster.World{
+		Nodes:            5,
+		TLS:              true,
+		Balanced:         true,
+		Impatient:        true,
+		SmallWindow:      true,
+		SmallStructures:  true,
+		Interrupts:       true,
+		Quota:            1,
+		ElectionTimeouts: []time.Duration{time.Second},
+	}
+	reduceWorld(everything, func(part string) bool {
+		parts = append(parts, part)
+		return true
+	})
+	return parts
+}
+
+// reduceWorld returns the world with only the parts that keep accepts. It asks only about parts that the world has.
 func reduceWorld(w cluster.World, keep func(part string) bool) cluster.World {
 	for _, name := range cluster.OptionalWorkloads {
-		if w.Runs(name) && !keep("load:"+name) {
+		if w.Runs(name) && !keep(loadPrefix+name) {
 			w.Idle = append(w.Idle, name)
 		}
 	}
-	w.StormAtStart = w.StormAtStart && keep("fault:0")
+	w.StormAtStart = w.StormAtStart && keep(bootstrapStormPart)
 	w.TLS = w.TLS && keep("world:tls")
 	w.Balanced = w.Balanced && keep("world:balancer")
 	w.Impatient = w.Impatient && keep("world:impatient")
@@ -79,50 +109,9 @@ func reduceWorld(w cluster.World, keep func(part string) bool) cluster.World {
 	if w.ElectionTimeouts != nil && !keep("world:timeouts") {
 		w.ElectionTimeouts = nil
 	}
-	if w.Nodes > 3 && !keep("world:nodes") {
-		w.Nodes = 3
+	const reducedNodes = 3
+	if w.Nodes > reducedNodes && !keep("world:nodes") {
+		w.Nodes = reducedNodes
 	}
 	return w
-}
-
-// variant is a seed with only some of its parts.
-type variant struct {
-	parts      []string
-	line       string // the only one to interrupt; if it is "", the seed picks the lines
-	timing     uint64
-	interrupts int // the value of -interrupts
-}
-
-func (v variant) flags() []string {
-	parts := slices.Clone(v.parts)
-	if v.line != "" && slices.Contains(parts, interruptsPart) {
-		parts = append(parts, linePrefix+v.line)
-	}
-	flags := []string{"-only=" + cmp.Or(strings.Join(parts, ","), "none"), fmt.Sprint("-timing=", v.timing)}
-	if v.interrupts != 0 {
-		flags = append(flags, fmt.Sprint("-interrupts=", v.interrupts))
-	}
-	return flags
-}
-
-// trial is the result of a child process. Its variant has only the parts that the run has reached.
-type trial struct {
-	history.Result
-	variant
-	lastInterrupt interrupt // of those that the child has told of
-}
-
-// rerunFlags repeat the run, even after an edit has moved its lines.
-func (r trial) rerunFlags() []string {
-	v := r.variant
-	if v.line != "" && r.lastInterrupt.Number > 0 {
-		v.line = ""
-		v.parts = append(slices.Clone(v.parts), sitePart(r.lastInterrupt.SiteNumber))
-	}
-	return v.flags()
-}
-
-// hasDrawnFault reports whether the run has had a fault other than the storm during its bootstrap.
-func (r trial) hasDrawnFault() bool {
-	return slices.ContainsFunc(r.parts, func(part string) bool { return strings.HasPrefix(part, "fault:") && part != "fault:0" })
 }

@@ -14,7 +14,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestProgram is make partition BIN=PROGRAM.
+// This file is the entry point of make partition BIN=PROGRAM, which tests another store than dbdb. Package judge does
+// the work, in a child process that has network namespaces of its own.
+
+// TestProgram passes only if the judge has run the program that -bin names, and has found no violation.
 func TestProgram(t *testing.T) {
 	if !isNamedByRun("TestProgram") {
 		t.Skip("runs only if -run names it")
@@ -24,31 +27,37 @@ func TestProgram(t *testing.T) {
 	if _, err := exec.LookPath(program); err != nil {
 		refuse(t, fmt.Sprintf("BIN must be the path of one executable file, without arguments: %v", err))
 	}
+
+	// The parent and the child both enter this subtest. The parent starts the child, and the child runs the judge.
 	var results []history.Result
 	t.Run(history.ProcessesBackend, func(t *testing.T) {
-		if isChild() {
-			saveResult(t, judge.Run(cluster.NewProcesses(t, judge.Nodes), program, t.TempDir()))
-		} else {
+		if !isChild() {
 			results = resultsOfChild(t)
+			return
 		}
+		network := cluster.NewProcesses(t, judge.Nodes)
+		result := judge.Run(network, program, t.TempDir())
+		saveResult(t, result)
 	})
 	if isChild() {
 		return
 	}
+
 	if t.Failed() {
 		refuse(t, "the judge itself has failed, as its output above shows")
 	}
 	if len(results) == 0 {
 		refuse(t, "the judge could not run. It needs Linux, iproute2, nftables, and either root or user namespaces")
 	}
-	if results[0].Refusal != "" {
-		refuse(t, results[0].Refusal)
+	result := results[0]
+	if result.Refusal != "" {
+		refuse(t, result.Refusal)
 	}
-	results[0].Rerun = fmt.Sprintf("make partition BIN='%s'  # the same faults, but timing varies", flags.program)
-	conclude(t, report.Report{Results: results})
+	result.Rerun = fmt.Sprintf("make partition BIN='%s'", flags.program) + timingVaries
+	conclude(t, report.Report{Results: []history.Result{result}})
 }
 
-// refuse fails the test, because a program that was not judged must not pass.
+// refuse ends the test without a verdict. The test fails, because a program that was not judged must not pass.
 func refuse(t *testing.T, reason string) {
 	fmt.Fprintf(&conclusion, "No verdict: %s.\n", reason)
 	t.FailNow()

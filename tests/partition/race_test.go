@@ -1,7 +1,6 @@
 package partition
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"testing"
@@ -11,56 +10,80 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-const interruptsPerRun = 1500
+// These tests check the search for the line of a race. In place of a real seed, they shrink a made-up run that has one
+// fault and many interrupts, the nth of which is at the line a.go:n.
 
-// shrinkRun shrinks a run whose nth interrupt is at the line a.go:n. fails says which of its variants fail.
-func shrinkRun(t *testing.T, fails func(v variant, interrupts int) bool) shrinker {
+const (
+	interruptsPerRun = 1500
+	fakeSiteNumber   = 42
+)
+
+// shrinkFakeRun shrinks the made-up run. fails decides whether a variant fails, given how many interrupts it has had.
+func shrinkFakeRun(t *testing.T, fails func(v variant, interrupts int) bool) shrinker {
 	run := func(v variant) trial {
 		r := trial{variant: v}
-		interrupts := 0
 		if slices.Contains(v.parts, interruptsPart) {
-			interrupts = min(cmp.Or(v.interrupts, interruptsPerRun), interruptsPerRun)
-			r.lastInterrupt = interrupt{Site: history.Site{Line: fmt.Sprint("a.go:", interrupts)}, SiteNumber: 42, Number: interrupts}
+			count := interruptsPerRun
+			if v.maxInterrupts != 0 {
+				count = min(count, v.maxInterrupts)
+			}
+			site := history.Site{Line: fmt.Sprint("a.go:", count)}
+			r.lastInterrupt = interrupt{Site: site, SiteNumber: fakeSiteNumber, Number: count}
 		}
-		if fails(v, interrupts) {
+		if fails(v, r.lastInterrupt.Number) {
 			r.Add(history.Violation{Guarantee: history.Watches})
 		}
 		return r
 	}
-	s := shrinker{best: run(variant{parts: []string{interruptsPart, "fault:1"}}), run: run}
+	wholeRun := variant{parts: []string{interruptsPart, "fault:1"}}
+	s := shrinker{best: run(wholeRun), run: run}
 	s.shrink(t.Context())
 	return s
 }
 
+// The run fails once the culprit's interrupt has happened. Interrupting only that line causes the failure too, but
+// only in timing 3, so the shrinker must try several timings.
 func TestShrinkingFindsTheLineOfARace(t *testing.T) {
 	for _, culprit := range []int{1, 2, 777, interruptsPerRun} {
 		line := fmt.Sprint("a.go:", culprit)
-		s := shrinkRun(t, func(v variant, interrupts int) bool {
+
+		s := shrinkFakeRun(t, func(v variant, interrupts int) bool {
 			if v.line != "" {
 				return v.line == line && interrupts > 0 && v.timing == 3
 			}
 			return interrupts >= culprit
 		})
+
 		assert.Equal(t, &history.Race{Site: history.Site{Line: line}, IsEnough: true}, s.race())
 		assert.Equal(t, []string{"-only=world:interrupts,line:" + line, "-timing=3"}, s.best.flags())
-		assert.Equal(t, []string{"-only=world:interrupts,site:42", "-timing=3"}, s.best.rerunFlags())
+		site := sitePart(fakeSiteNumber)
+		assert.Equal(t, []string{"-only=world:interrupts," + site, "-timing=3"}, s.best.rerunFlags())
 	}
 }
 
 func TestRaceThatRecursInNoOtherRunIsOnlySuspected(t *testing.T) {
-	s := shrinkRun(t, func(v variant, interrupts int) bool {
-		isTheFailedRun := len(v.parts) == 2 && v.line == "" && v.timing == 0
-		return isTheFailedRun && interrupts >= 777
+	s := shrinkFakeRun(t, func(v variant, interrupts int) bool {
+		hasBothParts := len(v.parts) == 2
+		isOriginalRun := hasBothParts && v.line == "" && v.timing == 0
+		return isOriginalRun && interrupts >= 777
 	})
-	assert.Equal(t, &history.Race{Site: history.Site{Line: "a.go:777"}}, s.race())
+
+	assert.Equal(t, &history.Race{Site: history.Site{Line: "a.go:777"}, IsEnough: false}, s.race())
 }
 
 func TestFailureWithoutInterruptsIsNoRace(t *testing.T) {
-	s := shrinkRun(t, func(variant, int) bool { return true })
+	alwaysFails := func(variant, int) bool { return true }
+
+	s := shrinkFakeRun(t, alwaysFails)
+
 	assert.Nil(t, s.race())
 }
 
+// The failure seems to need interrupt 777, but one rare timing causes it without any interrupt.
 func TestRareFailureThatAlsoHappensWithoutInterruptsIsNoRace(t *testing.T) {
-	s := shrinkRun(t, func(v variant, interrupts int) bool { return interrupts >= 777 || v.timing == 15 })
+	const rareTiming = 15
+
+	s := shrinkFakeRun(t, func(v variant, interrupts int) bool { return interrupts >= 777 || v.timing == rareTiming })
+
 	assert.Nil(t, s.race())
 }

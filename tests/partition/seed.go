@@ -19,54 +19,67 @@ import (
 	"dbdb/tests/study/timeline"
 )
 
-// seedRuntime is set only in a build with the overlay of tests/partition/simruntime. Without it, a seed fixes the world and
-// the faults, but Go's scheduler, maps and select statements still make each run different.
+// This file runs one seed: it starts a simulated cluster, runs the workloads while the nemesis injects faults, and
+// collects the verdicts. Everything runs in a bubble of testing/synctest, whose clock is virtual.
+
+// seedRuntime makes Go's runtime take its random choices from a seed, and call atSite, unless that is nil, wherever a
+// goroutine synchronizes. It is nil except in a build by package simruntime. Without it, a seed fixes the
+// configuration and the faults, but Go's scheduler, maps and select statements still make each run different.
 var seedRuntime func(seed uint64, atSite func(pc uintptr))
 
 // simulate runs one seed in virtual time.
 func simulate(t *testing.T, o options) history.Result {
-	whole := o.world(o.seed)
-	w := reduceWorld(whole, o.includes)
-	faults := nemesis.DrawFaults(o.seed, o.selectFaults(nemesis.FeaturedDrills(whole)), o.selectFaults(nemesis.VirtualFaults(whole)))
-	// Create the directory before seeding the runtime. Otherwise its name would repeat, and could collide with the
-	// directory of an interrupted run.
+	// The faults are drawn for the whole world, so that they stay the same when -only reduces that configuration.
+	wholeWorld := o.world(o.seed)
+	world := reduceWorld(wholeWorld, o.includes)
+	featured := o.selectFaults(nemesis.FeaturedDrills(wholeWorld))
+	others := o.selectFaults(nemesis.VirtualFaults(wholeWorld))
+	faults := nemesis.DrawFaults(o.seed, featured, others)
+
+	// Create the directory before seeding the runtime. Otherwise its name would repeat, and could collide with a
+	// directory that an aborted run has left behind.
 	dir := t.TempDir()
 	cryptotest.SetGlobalRandom(t, o.seed)
 	if seedRuntime != nil {
-		defer debug.SetGCPercent(debug.SetGCPercent(-1)) // see collectGarbage
+		gcPercent := debug.SetGCPercent(-1) // collectGarbage replaces the automatic collector.
+		defer debug.SetGCPercent(gcPercent)
 		runtime.GC()
 		var atSite func(pc uintptr)
-		if w.Interrupts {
+		if world.Interrupts {
 			atSite = newInterrupter(o).atSite
 		}
-		seedRuntime(o.seed+o.timing<<32, atSite)
+		// The timing changes the runtime's choices, but neither the world nor the faults.
+		seedRuntime(o.seed+(o.timing<<32), atSite)
 	}
+
 	var r *run.Run
 	var hash string
 	leaked := runInBubble(t, func(t *testing.T) {
-		v := cluster.NewVirtual(o.seed, w, dir, outputOf(o))
-		r = run.New(t, v, run.Config{Seed: o.seed, World: w, Until: o.until, OnViolation: violationMessage.send})
+		backend := cluster.NewVirtual(o.seed, world, dir, outputOf(o))
+		r = run.New(t, backend, run.Config{Seed: o.seed, World: world, Until: o.until, OnViolation: violationMessage.send})
 		if seedRuntime != nil {
 			go collectGarbage(r)
 		}
 		n := nemesis.New(r, o.includes)
-		if n.StartCluster() {
+		hasFormed := n.StartCluster()
+		if hasFormed {
 			r.Exercise(workload.All, func() { n.InjectAll(faults) })
 		}
 		r.Stop()
-		v.Close()
-		hash = v.Hash()
+		backend.Close()
+		hash = backend.Hash()
 	})
 	if leaked != "" {
 		r.AddLeak(leaked)
 	}
-	finished := r.Finish()
-	finished.Backend = history.VirtualBackend
-	finished.Hash = hash
-	return finished
+	result := r.Finish()
+	result.Backend = history.VirtualBackend
+	result.Hash = hash
+	return result
 }
 
-// outputOf returns what the nodes print. With -debug, a child prints their steps instead of their debug logs.
+// outputOf says what the nodes print. With -debug, a user gets their debug logs. A campaign's child process instead
+// sends the nodes' steps to its parent, which draws them in the report.
 func outputOf(o options) cluster.Output {
 	out := cluster.Output{Echo: o.verbose || o.debug}
 	switch {
@@ -82,7 +95,8 @@ func outputOf(o options) cluster.Output {
 	return out
 }
 
-// runInBubble runs f in virtual time, and returns the stacks of the goroutines that outlive it.
+// runInBubble runs f in virtual time, and returns the stacks of the goroutines that outlive it. Package synctest
+// reports such a leak by a panic, which is the only panic that runInBubble recovers.
 func runInBubble(t *testing.T, f func(*testing.T)) (leaked string) {
 	defer func() {
 		p := recover()
@@ -102,8 +116,8 @@ func runInBubble(t *testing.T, f func(*testing.T)) (leaked string) {
 	return ""
 }
 
-// collectGarbage replaces the automatic collector, which reorders the goroutines that are running. It collects
-// only while all of them are blocked.
+// collectGarbage collects garbage until the run ends. The automatic collector would reorder the running goroutines at
+// times that the seed does not determine. This function collects only while all of them are blocked.
 func collectGarbage(r *run.Run) {
 	for r.Ctx.Err() == nil {
 		r.Sleep(3 * time.Second)
