@@ -1,14 +1,13 @@
 package judge
 
-// This file checks the history with Porcupine. The suite's own model cannot do that, because it orders the writes by
-// the log indexes in dbdb's responses.
+// This file decides whether the clients' operations are linearizable, with the checker Porcupine. The checker in
+// package model cannot do that for another store, because it orders writes by the log indexes in dbdb's responses.
 
 import (
 	"cmp"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"dbdb/tests/partition/history"
@@ -20,45 +19,65 @@ import (
 const (
 	// minOperations is how many writes, and how many reads, must succeed. With fewer, a pass would mean little.
 	minOperations = 50
-	checkLimit    = 20 * time.Second
+	// checkLimit bounds one search by Porcupine, which can take exponential time.
+	checkLimit = 20 * time.Second
 )
 
-// register specifies one key: a read returns the value of the latest write. Porcupine's interface is untyped.
+// register specifies one key: a read returns the value of the latest write. Its state is the key's value, which is
+// empty at first. Porcupine's interface is untyped.
 var register = porcupine.Model{
 	Init: func() any { return "" },
-	Step: func(state, input, _ any) (bool, any) {
+	Step: func(state, input, _ any) (isLegal bool, next any) {
 		op := input.(operation)
-		return op.isWrite || op.value == state, op.value
+		isLegal = op.isWrite || op.value == state
+		return isLegal, op.value
 	},
 }
 
-// checkHistory checks each key alone. A history is linearizable if the history of each key is.
+// checkHistory checks each key alone, because a history is linearizable if the history of each key is.
 func (j *judge) checkHistory() {
 	byKey := map[string][]operation{}
-	var writes, hotReads int
 	for _, op := range j.ops {
 		byKey[op.key] = append(byKey[op.key], op)
-		if op.Outcome == history.Succeeded && op.isWrite {
-			writes++
-		} else if op.Outcome == history.Succeeded && !strings.HasPrefix(op.key, oncePrefix) {
-			hotReads++
-		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(byKey)) {
 		j.checkKey(key, informative(byKey[key]))
 	}
-	if len(j.result.Violations) == 0 && min(writes, hotReads) < minOperations {
-		summary := fmt.Sprintf("only %d writes and %d reads have succeeded, but a verdict needs %d of each", writes, hotReads, minOperations)
+	if len(j.result.Violations) == 0 {
+		j.checkEnoughSucceeded()
+	}
+}
+
+// checkEnoughSucceeded keeps a store from passing by refusing most requests. The final reads of the keys that were
+// written once do not count, because no fault and no write overlapped them.
+func (j *judge) checkEnoughSucceeded() {
+	var writes, reads int
+	for _, op := range j.ops {
+		if !op.succeeded() {
+			continue
+		}
+		if op.isWrite {
+			writes++
+		} else if !isOnceKey(op.key) {
+			reads++
+		}
+	}
+	if min(writes, reads) < minOperations {
+		summary := fmt.Sprintf("only %d writes and %d reads have succeeded, but a verdict needs %d of each",
+			writes, reads, minOperations)
 		j.violate(verdict.NoProgress, history.Progress, summary)
 	}
 }
 
+// checkKey judges the operations on one key. If the key was written once and read at the end, a wrong read means that
+// the store has lost a write.
 func (j *judge) checkKey(key string, ops []operation) {
 	guarantee, problem := history.Linearizability, "no order of these operations explains the reads of %s"
-	if strings.HasPrefix(key, oncePrefix) {
+	if isOnceKey(key) {
 		guarantee, problem = history.Durability, "an acknowledged write of %s is lost"
 	}
-	switch check(ops) {
+	result := check(ops)
+	switch result {
 	case porcupine.Ok:
 		j.result.Checked[guarantee] += len(ops)
 	case porcupine.Unknown:
@@ -69,22 +88,25 @@ func (j *judge) checkKey(key string, ops []operation) {
 	}
 }
 
-// informative leaves out the failed reads, and the unknown writes that nobody has read. Such a write may never have
-// taken effect, so it cannot make a history wrong. But each would double the orders that the check must try.
+// informative returns the operations that can affect the verdict, in the order of their calls. It leaves out failed
+// reads, and writes with an unknown outcome whose value nobody has read. Such a write may never have taken effect, so
+// it cannot make a history wrong, but it would double the orders that Porcupine must try.
 func informative(ops []operation) []operation {
 	wasRead := map[string]bool{}
 	for _, op := range ops {
-		if !op.isWrite && op.Outcome == history.Succeeded {
+		if !op.isWrite && op.succeeded() {
 			wasRead[op.value] = true
 		}
 	}
 	ops = slices.DeleteFunc(slices.Clone(ops), func(op operation) bool {
-		return op.Outcome != history.Succeeded && !(op.isWrite && wasRead[op.value])
+		isObservedWrite := op.isWrite && wasRead[op.value]
+		return !op.succeeded() && !isObservedWrite
 	})
 	slices.SortFunc(ops, func(a, b operation) int { return cmp.Compare(a.Call, b.Call) })
 	return ops
 }
 
+// check asks Porcupine whether the operations on one key are linearizable.
 func check(ops []operation) porcupine.CheckResult {
 	calls := make([]porcupine.Operation, len(ops))
 	for k, op := range ops {
@@ -96,15 +118,18 @@ func check(ops []operation) porcupine.CheckResult {
 	return porcupine.CheckOperationsTimeout(register, calls, checkLimit)
 }
 
-// shrink returns a small part of a wrong history that is still wrong. It drops late operations first, to find an early
-// violation.
+// shrink returns a few operations of a wrong history that are still wrong. It tries to drop ever smaller blocks of
+// operations. It begins at the end, so that the earliest violation remains.
 func shrink(ops []operation) []operation {
 	for size := len(ops); size > 0; size /= 2 {
-		for end := len(ops); end > 0; end = min(end-size, len(ops)) {
-			rest := without(ops, max(end-size, 0), end)
+		end := len(ops)
+		for end > 0 {
+			begin := max(end-size, 0)
+			rest := without(ops, begin, end)
 			if check(rest) == porcupine.Illegal {
 				ops = rest
 			}
+			end = min(begin, len(ops))
 		}
 	}
 	return ops

@@ -12,34 +12,55 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// script is a history in which each operation ends before the next begins.
+// These tests give the judge's checker made-up histories, and expect it to find exactly the wrong ones.
+
+const (
+	hotKey  = "hot"
+	onceKey = oncePrefix // The judge writes such a key once, and reads it at the end.
+)
+
+// script builds a history in which each operation ends before the next begins.
 type script []operation
 
-func (s script) add(isWrite bool, key, value string, outcome history.Outcome) script {
-	call := time.Duration(len(s)) * time.Second
-	text := fmt.Sprint("get ", value)
-	if isWrite {
-		text = fmt.Sprint("set ", value)
+func (s script) add(op operation, outcome history.Outcome) script {
+	op.Text = "get " + op.value
+	if op.isWrite {
+		op.Text = "set " + op.value
 	}
-	op := history.Op{Text: text, Call: call, Return: call + time.Millisecond, Outcome: outcome}
-	return append(s, operation{Op: op, isWrite: isWrite, key: key, value: value})
+	op.Call = time.Duration(len(s)) * time.Second
+	op.Return = op.Call + time.Millisecond
+	op.Outcome = outcome
+	return append(s, op)
 }
 
-func (s script) set(key, value string) script    { return s.add(true, key, value, history.Succeeded) }
-func (s script) trySet(key, value string) script { return s.add(true, key, value, history.Unknown) }
-func (s script) get(key, value string) script    { return s.add(false, key, value, history.Succeeded) }
+// set adds an acknowledged write.
+func (s script) set(key, value string) script {
+	return s.add(operation{isWrite: true, key: key, value: value}, history.Succeeded)
+}
 
-// withRounds adds writes to the key hot, each with its read.
+// trySet adds a write with an unknown outcome.
+func (s script) trySet(key, value string) script {
+	return s.add(operation{isWrite: true, key: key, value: value}, history.Unknown)
+}
+
+// get adds a read that returns the value.
+func (s script) get(key, value string) script {
+	return s.add(operation{key: key, value: value}, history.Succeeded)
+}
+
+// withRounds adds writes of new values to the hot key, each followed by a correct read.
 func (s script) withRounds(rounds int) script {
 	for range rounds {
 		value := fmt.Sprint("round-", len(s))
-		s = s.set("hot", value).get("hot", value)
+		s = s.set(hotKey, value).get(hotKey, value)
 	}
 	return s
 }
 
+// enoughForAVerdict returns the shortest history that passes.
 func enoughForAVerdict() script { return script{}.withRounds(minOperations) }
 
+// violations returns what the judge finds in the history.
 func (s script) violations() []history.Violation {
 	j := &judge{ops: s, cancel: func() {}, result: history.Result{Checked: map[string]int{}}}
 	j.checkHistory()
@@ -54,7 +75,12 @@ func evidence(v history.Violation) (texts []string) {
 }
 
 func TestStaleReadIsShownWithOnlyItsTwoWrites(t *testing.T) {
-	found := enoughForAVerdict().set("hot", "old").set("hot", "new").get("hot", "old").withRounds(100).violations()
+	s := enoughForAVerdict()
+	s = s.set(hotKey, "old").set(hotKey, "new").get(hotKey, "old")
+	s = s.withRounds(100)
+
+	found := s.violations()
+
 	require.Len(t, found, 1)
 	assert.Equal(t, history.Linearizability, found[0].Guarantee)
 	assert.Equal(t, verdict.WrongResult, found[0].Kind)
@@ -62,45 +88,58 @@ func TestStaleReadIsShownWithOnlyItsTwoWrites(t *testing.T) {
 }
 
 func TestLostWriteViolatesDurability(t *testing.T) {
-	for name, s := range map[string]script{
-		"set": enoughForAVerdict().set("once", "a").get("once", ""),
-		"del": enoughForAVerdict().set("once", "a").set("once", "").get("once", "a"),
-	} {
+	histories := map[string]script{
+		"lost set":    enoughForAVerdict().set(onceKey, "a").get(onceKey, noValue),
+		"lost delete": enoughForAVerdict().set(onceKey, "a").set(onceKey, noValue).get(onceKey, "a"),
+	}
+	for name, s := range histories {
 		found := s.violations()
+
 		require.Len(t, found, 1, name)
 		assert.Equal(t, history.Durability, found[0].Guarantee, name)
 	}
 }
 
 func TestValueThatNobodyWroteIsWrong(t *testing.T) {
-	found := enoughForAVerdict().get("hot", "invented").violations()
+	found := enoughForAVerdict().get(hotKey, "invented").violations()
+
 	require.Len(t, found, 1)
 	assert.Equal(t, []string{"get invented"}, evidence(found[0]))
 }
 
 func TestUnknownWriteMayTakeEffectLateOrNever(t *testing.T) {
-	s := enoughForAVerdict().trySet("hot", "late").trySet("hot", "never").withRounds(1).get("hot", "late")
+	s := enoughForAVerdict().trySet(hotKey, "late").trySet(hotKey, "never")
+	s = s.withRounds(1)
+	s = s.get(hotKey, "late")
+
 	assert.Empty(t, s.violations())
 }
 
 func TestUnknownWriteTakesEffectOnlyOnce(t *testing.T) {
-	s := enoughForAVerdict().trySet("hot", "twice").get("hot", "twice").withRounds(1).get("hot", "twice")
+	s := enoughForAVerdict().trySet(hotKey, "twice").get(hotKey, "twice")
+	s = s.withRounds(1) // This overwrites the value, which must then stay gone.
+	s = s.get(hotKey, "twice")
+
 	assert.Len(t, s.violations(), 1)
 }
 
-// Porcupine would otherwise try each subset of these writes before it finds the stale read.
+// If the checker kept these writes, it would try each subset of them, and time out before it found the stale read.
 func TestUnreadUnknownWritesDoNotHideAViolation(t *testing.T) {
 	s := enoughForAVerdict()
 	for k := range 200 {
-		s = s.trySet("hot", fmt.Sprint("unread-", k))
+		s = s.trySet(hotKey, fmt.Sprint("unread-", k))
 	}
-	found := s.set("hot", "old").set("hot", "new").get("hot", "old").violations()
+	s = s.set(hotKey, "old").set(hotKey, "new").get(hotKey, "old")
+
+	found := s.violations()
+
 	require.Len(t, found, 1)
 	assert.Equal(t, verdict.WrongResult, found[0].Kind)
 }
 
 func TestTooFewOperationsDoNotPass(t *testing.T) {
 	found := script{}.withRounds(minOperations - 1).violations()
+
 	require.Len(t, found, 1)
 	assert.Contains(t, found[0].Summary, "only 49 writes and 49 reads have succeeded")
 }

@@ -2,53 +2,53 @@ package judge
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
 	"math/rand/v2"
-	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"dbdb/tests/partition/history"
-	"dbdb/tests/verdict"
 )
 
-// operation is a request with its response. A deletion is a write of the empty value.
-type operation struct {
-	history.Op
-	node       int
-	isWrite    bool
-	key, value string
-}
+// This file has the clients, which produce the history that check.go judges. They use two kinds of key:
+//
+//   - All clients read and overwrite a few hot keys, where a stale read soon shows.
+//   - A once key is set only once, perhaps deleted, and read after all faults. It shows a lost write, which the next
+//     write would hide on a hot key.
 
-// oncePrefix begins the keys that are set only once and read last. On the other keys, which are hot, the next write
-// could hide a loss.
-const oncePrefix = "once"
+const (
+	hotKeyCount = 3
+	oncePrefix  = "once"
 
-// httpClient follows no redirect. It reuses no connection, because Go may repeat a request on a reused connection.
-var httpClient = &http.Client{
-	Timeout:       requestLimit,
-	Transport:     &http.Transport{DisableKeepAlives: true},
-	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-}
+	requestPause = 40 * time.Millisecond // A client waits this long after each round.
+	onceKeyEvery = 10                    // A writer sets a once key in one of this many rounds.
+	deleteEvery  = 4 * onceKeyEvery      // It deletes that key again in one of this many rounds.
+)
 
-// startClients starts a writer and a reader for each node.
+func (j *judge) randomHotKey() string { return fmt.Sprint("hot", rand.IntN(hotKeyCount), j.keySuffix) }
+
+// onceKey returns the once key that gets the given value.
+func (j *judge) onceKey(value string) string { return oncePrefix + value + j.keySuffix }
+
+func isOnceKey(key string) bool { return strings.HasPrefix(key, oncePrefix) }
+
+// startClients starts a writer and a reader for each node. The returned function stops them, and waits for them.
 func (j *judge) startClients() (stop func()) {
 	ctx, cancel := context.WithCancel(j.ctx)
 	var clients sync.WaitGroup
-	repeat := func(request func(round int)) {
-		for round := 0; ctx.Err() == nil; round++ {
-			request(round)
-			time.Sleep(40 * time.Millisecond)
-		}
+	startClient := func(request func(round int)) {
+		clients.Go(func() {
+			for round := 0; ctx.Err() == nil; round++ {
+				request(round)
+				time.Sleep(requestPause)
+			}
+		})
 	}
 	for _, n := range allNodes {
-		clients.Go(func() { repeat(func(round int) { j.writeNext(n, round) }) })
-		clients.Go(func() { repeat(func(int) { j.read(n, j.randomHotKey()) }) })
+		startClient(func(round int) { j.writeNext(n, round) })
+		startClient(func(int) { j.read(n, j.randomHotKey()) })
 	}
 	return func() {
 		cancel()
@@ -56,132 +56,70 @@ func (j *judge) startClients() (stop func()) {
 	}
 }
 
-func (j *judge) randomHotKey() string { return fmt.Sprint("hot", rand.IntN(3), j.keySuffix) }
-
-// writeNext writes a value that no other write has, so each read shows which write it has seen.
+// writeNext is one round of node n's writer. No other write has its value, so a read shows which write it has seen.
 func (j *judge) writeNext(n, round int) {
 	value := fmt.Sprintf("%d-%d", n+1, round)
-	if round%10 != 0 {
+	if round%onceKeyEvery != 0 {
 		j.write(n, j.randomHotKey(), value)
 		return
 	}
-	set := j.write(n, oncePrefix+value+j.keySuffix, value)
-	if round%40 == 10 && set.Outcome == history.Succeeded {
-		j.write(n, set.key, "")
+	set := j.write(n, j.onceKey(value), value)
+	isDeleteRound := round%deleteEvery == onceKeyEvery
+	if isDeleteRound && set.succeeded() {
+		j.write(n, set.key, noValue)
 	}
 }
 
-func (j *judge) write(n int, key, value string) operation {
-	op := j.newOperation(n, key)
-	op.isWrite, op.value = true, value
-	op.Text = fmt.Sprintf("set %s to %q", key, value)
-	body := fmt.Sprintf(`{"op": "set", "key": %q, "value": %q}`, key, value)
-	if value == "" {
-		op.Text = "del " + key
-		body = fmt.Sprintf(`{"op": "del", "key": %q}`, key)
-	}
-	status, _, problem := readResponse(httpClient.Post("http://"+j.network.Addr(n)+"/apply", "application/json", strings.NewReader(body)))
-	if status/100 != 2 {
-		return j.record(op, history.Unknown, " → "+problem)
-	}
-	return j.record(op, history.Succeeded, "")
-}
-
-func (j *judge) read(n int, key string) operation {
-	op := j.newOperation(n, key)
-	op.Text = "get " + key
-	killsBefore := j.nodes[n].kills.Load()
-	status, body, problem := readResponse(httpClient.Get("http://" + j.network.Addr(n) + "/get?key=" + key))
-	if status != http.StatusOK {
-		return j.record(op, history.Failed, " → "+problem)
-	}
-	var fields map[string]json.RawMessage // A struct would also accept "Data".
-	var value *string
-	if json.Unmarshal(body, &fields) == nil && json.Unmarshal(fields["data"], &value) == nil && value != nil {
-		op.value = *value
-		return j.record(op, history.Succeeded, fmt.Sprintf(" → %q", op.value))
-	}
-	op = j.record(op, history.Failed, " → "+problem)
-	// A kill can cut a response short. Without a Content-Length, the client cannot notice that.
-	mayBeCut := killsBefore%2 == 1 || j.nodes[n].kills.Load() != killsBefore || j.isQuitting.Load()
-	if !mayBeCut {
-		summary := history.NodeName(n) + ` responds to a read with malformed JSON. Status 200 needs a body such as {"data":"23"} or {"data":""}`
-		j.violate(verdict.WrongResult, history.Stability, summary, op)
-	}
-	return op
-}
-
-// readResponse returns status 0 unless a whole response has arrived.
-func readResponse(response *http.Response, err error) (status int, body []byte, description string) {
-	if os.IsTimeout(err) {
-		return 0, nil, fmt.Sprint("no response within ", requestLimit)
-	}
-	if err != nil {
-		return 0, nil, err.Error()
-	}
-	defer response.Body.Close()
-	body, err = io.ReadAll(io.LimitReader(response.Body, 1<<20))
-	if err != nil {
-		return 0, nil, err.Error()
-	}
-	return response.StatusCode, body, fmt.Sprintf("status %d, %#.200q", response.StatusCode, strings.TrimSpace(string(body)))
-}
-
-func (j *judge) newOperation(n int, key string) operation {
-	return operation{Op: history.Op{Client: "client of " + history.NodeName(n), Call: j.now()}, node: n, key: key}
-}
-
-func (j *judge) record(op operation, outcome history.Outcome, response string) operation {
-	op.Return = j.now()
-	op.Outcome = outcome
-	op.Text += response
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	j.ops = append(j.ops, op)
-	return op
-}
-
-// awaitService waits until the given nodes have served a write and a read that were sent from now on.
+// awaitService waits until the given nodes have served a write and a read that were sent from now on. If that takes
+// longer than serviceLimit, it reports the problem.
 func (j *judge) awaitService(nodes []int, problem string) {
 	from := j.now()
-	for _, kind := range []string{"write", "read"} {
+	deadline := from + serviceLimit
+	awaitSuccess := func(kind string, isOfKind func(operation) bool) {
+		isAwaited := func(op operation) bool {
+			return isOfKind(op) && op.succeeded() && op.Call >= from && slices.Contains(nodes, op.node)
+		}
 		summary := fmt.Sprintf("%s: no %s has succeeded within %v", problem, kind, serviceLimit)
-		j.await(from+serviceLimit-j.now(), history.Progress, summary, func() bool {
-			j.mu.Lock()
-			defer j.mu.Unlock()
-			return slices.ContainsFunc(j.ops, func(op operation) bool {
-				isAwaited := op.Call >= from && op.isWrite == (kind == "write") && slices.Contains(nodes, op.node)
-				return isAwaited && op.Outcome == history.Succeeded
-			})
-		})
+		j.await(deadline-j.now(), history.Progress, summary, func() bool { return j.hasOperation(isAwaited) })
 	}
+	awaitSuccess("write", func(op operation) bool { return op.isWrite })
+	awaitSuccess("read", func(op operation) bool { return !op.isWrite })
 	j.result.Checked[history.Progress]++
 }
 
-// awaitAcknowledgment writes new keys to one node after another, and returns at the moment of the first success.
-func (j *judge) awaitAcknowledgment(name string) {
+func (j *judge) hasOperation(matches func(operation) bool) bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return slices.ContainsFunc(j.ops, matches)
+}
+
+// awaitAcknowledgment sets new once keys at one node after another, and returns right after the first success. Each
+// call needs another suffix, to keep the keys and values unique.
+func (j *judge) awaitAcknowledgment(suffix string) {
 	attempt := 0
 	j.await(serviceLimit, history.Progress, "no node acknowledges a write", func() bool {
 		attempt++
-		value := fmt.Sprint(attempt, name)
-		return j.write(attempt%Nodes, oncePrefix+value+j.keySuffix, value).Outcome == history.Succeeded
+		value := fmt.Sprint(attempt, suffix)
+		set := j.write(attempt%Nodes, j.onceKey(value), value)
+		return set.succeeded()
 	})
 }
 
-// readKeysWrittenOnce reads each such key that has an acknowledged write. The clients have stopped.
+// readKeysWrittenOnce reads each once key whose set was acknowledged. A follower may refuse reads, so a failure moves
+// on to the next node. The clients must have stopped.
 func (j *judge) readKeysWrittenOnce() {
 	n := 0
 	for _, op := range j.ops {
-		isAcknowledgedSet := op.Outcome == history.Succeeded && op.value != ""
-		if !isAcknowledgedSet || !strings.HasPrefix(op.key, oncePrefix) {
+		isAcknowledgedSet := op.succeeded() && op.value != noValue
+		if !isAcknowledgedSet || !isOnceKey(op.key) {
 			continue
 		}
 		j.await(serviceLimit, history.Progress, "after the faults, no node serves a read of "+op.key, func() bool {
-			if j.read(n, op.key).Outcome == history.Succeeded {
-				return true
+			get := j.read(n, op.key)
+			if !get.succeeded() {
+				n = (n + 1) % Nodes
 			}
-			n = (n + 1) % Nodes
-			return false
+			return get.succeeded()
 		})
 	}
 }
@@ -189,7 +127,8 @@ func (j *judge) readKeysWrittenOnce() {
 // latestOfEachClient returns each node's latest write and latest read.
 func latestOfEachClient(ops []operation) (latest []operation) {
 	for _, op := range ops {
-		latest = slices.DeleteFunc(latest, func(old operation) bool { return old.node == op.node && old.isWrite == op.isWrite })
+		isOfSameClient := func(old operation) bool { return old.node == op.node && old.isWrite == op.isWrite }
+		latest = slices.DeleteFunc(latest, isOfSameClient)
 		latest = append(latest, op)
 	}
 	return latest

@@ -3,7 +3,6 @@ package judge
 import (
 	"net/http"
 	"net/http/httptest"
-	"strings"
 	"testing"
 
 	"dbdb/tests/partition/cluster"
@@ -11,7 +10,9 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// oneServer is a network in which all nodes have the same address.
+// These tests check the keys and values that the judge's clients write.
+
+// oneServer is a network in which all nodes have the same address. The clients call no method but Addr.
 type oneServer struct {
 	cluster.Backend
 	addr string
@@ -21,12 +22,14 @@ func (s oneServer) Addr(int) string { return s.addr }
 
 // writesOfARun returns the writes that a new judge sends to a store that acknowledges everything.
 func writesOfARun(t *testing.T) []operation {
-	store := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	acknowledge := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) }
+	store := httptest.NewServer(http.HandlerFunc(acknowledge))
 	defer store.Close()
 	j := newJudge(oneServer{addr: store.Listener.Addr().String()}, "store", t.TempDir())
 	defer j.cancel()
+	const firstNode = 0
 	for round := range 100 {
-		j.writeNext(0, round)
+		j.writeNext(firstNode, round)
 	}
 	j.awaitAcknowledgment("-without-node1")
 	return j.ops
@@ -49,8 +52,8 @@ func TestRunHasThreeHotKeysAndSetsTheOthersOnce(t *testing.T) {
 	onceKeys := map[string]bool{}
 
 	for _, op := range writesOfARun(t) {
-		isSet := op.value != ""
-		if !strings.HasPrefix(op.key, oncePrefix) {
+		isSet := op.value != noValue
+		if !isOnceKey(op.key) {
 			hotKeys[op.key] = true
 		} else if isSet {
 			assert.False(t, onceKeys[op.key], "%s is set twice", op.key)
@@ -62,10 +65,10 @@ func TestRunHasThreeHotKeysAndSetsTheOthersOnce(t *testing.T) {
 	assert.NotEmpty(t, onceKeys)
 }
 
-// The README promises this, so that a store needs to decode no escapes in JSON or in a URL.
+// README.md promises plain keys and values, so that a store need not decode escapes in JSON or in a URL.
 func TestKeysAndValuesArePlain(t *testing.T) {
 	for _, op := range writesOfARun(t) {
 		assert.Regexp(t, `^[a-z0-9_-]+$`, op.key)
-		assert.Regexp(t, `^[a-z0-9_-]*$`, op.value)
+		assert.Regexp(t, `^[a-z0-9_-]*$`, op.value) // A deletion has the empty value.
 	}
 }

@@ -12,6 +12,9 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
+// These tests check what the judge adds to a violation: the fault of that time, and the nodes' output around it.
+
+// judgeAfterTwoFaults returns a judge that has paused node1 from 10 s to 15 s, and killed node2 from 20 s to 40 s.
 func judgeAfterTwoFaults() *judge {
 	return &judge{result: history.Result{Faults: []history.Span{
 		{Name: "pause node1", From: 10 * time.Second, To: 15 * time.Second},
@@ -20,11 +23,12 @@ func judgeAfterTwoFaults() *judge {
 }
 
 func TestViolationNamesItsFault(t *testing.T) {
-	for at, fault := range map[time.Duration]string{
+	faultAt := map[time.Duration]string{
 		5 * time.Second:  "none had begun",
 		12 * time.Second: "pause node1",
 		16 * time.Second: "none, 1.0 s after: pause node1",
-	} {
+	}
+	for at, fault := range faultAt {
 		v := history.Violation{Kind: verdict.WrongResult, At: at}
 
 		judgeAfterTwoFaults().addEvidence(&v)
@@ -36,7 +40,12 @@ func TestViolationNamesItsFault(t *testing.T) {
 func TestLostWriteNamesTheFaultOfItsAcknowledgment(t *testing.T) {
 	write := history.Op{Return: 12 * time.Second}
 	read := history.Op{Return: time.Minute}
-	v := history.Violation{Kind: verdict.WrongResult, Guarantee: history.Durability, At: read.Return, Ops: []history.Op{write, read}}
+	v := history.Violation{
+		Kind:      verdict.WrongResult,
+		Guarantee: history.Durability,
+		At:        read.Return,
+		Ops:       []history.Op{write, read},
+	}
 
 	judgeAfterTwoFaults().addEvidence(&v)
 
@@ -52,10 +61,11 @@ func TestLackOfProgressListsTheEarlierFaults(t *testing.T) {
 	assert.Contains(t, v.Faults, "A node may be stuck since an earlier fault: pause node1")
 }
 
+// A node prints a line every millisecond for 100 s. The evidence has the lines around the violation, and few others.
 func TestOutputOfAnEarlyViolationSurvivesALongRun(t *testing.T) {
 	j := judgeAfterTwoFaults()
 	for at := time.Duration(0); at < 100*time.Second; at += time.Millisecond {
-		j.output.add(outputLine{at, "node1 stdout", "debug"})
+		j.output.add(outputLine{at: at, source: "node1 stdout", text: "debug"})
 	}
 	v := history.Violation{At: 12 * time.Second}
 
@@ -67,6 +77,7 @@ func TestOutputOfAnEarlyViolationSurvivesALongRun(t *testing.T) {
 	assert.Less(t, len(v.Logs)+len(v.LaterLogs), 5*contextLines)
 }
 
+// A node prints far more in one second than the judge keeps, and then panics.
 func TestFloodKeepsItsLastLinesAndCountsTheOthers(t *testing.T) {
 	const printed = 2000
 	var o output

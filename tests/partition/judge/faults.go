@@ -1,6 +1,7 @@
 package judge
 
-// This file has the schedule of faults. The judge cannot ask for the leader, so it gives each fault to each node in turn.
+// This file injects the faults, always in the same order. The judge cannot ask a store for its leader, so it gives each
+// fault to each node in turn. It expects a healthy majority to serve during a long fault, and after every fault.
 
 import (
 	"slices"
@@ -12,27 +13,36 @@ import (
 )
 
 const (
-	holdTime  = 2 * time.Second // A long fault lasts this long once the majority serves, so that a deposed leader can err.
-	restTime  = time.Second     // This pause lets a node catch up after a long fault.
-	shortTime = time.Second     // This is enough for most elections, and less than requestLimit.
+	// holdTime is how long a long fault continues once the majority serves. A deposed leader has this time to give a
+	// wrong response.
+	holdTime = 2 * time.Second
+	// restTime lets a node catch up after a long fault.
+	restTime = time.Second
+	// shortTime is the length of a short fault. It is enough for most elections, but less than requestLimit, so the
+	// clients of the old leader are still waiting when the fault ends.
+	shortTime = time.Second
 )
 
-// fault is a kind of fault.
+// fault is a way to break some nodes, with the way to repair them.
 type fault struct {
 	name       string
 	begin, end func(victims ...int)
 }
 
+// injectFaults injects all faults that README.md lists.
 func (j *judge) injectFaults() {
-	isolate := fault{"isolate", j.isolate, func(...int) { j.network.SetLinks(nil) }}
-	pause := fault{"pause", j.pause, j.resume}
-	kill := fault{"kill", j.kill, j.start}
-	for _, f := range []fault{isolate, pause, kill} {
+	isolate := fault{name: "isolate", begin: j.isolate, end: j.reconnect}
+	pause := fault{name: "pause", begin: j.pause, end: j.resume}
+	kill := fault{name: "kill", begin: j.kill, end: j.start}
+	longFaults := []fault{isolate, pause, kill}
+	shortFaults := []fault{isolate, pause, isolate}
+
+	for _, f := range longFaults {
 		for _, victim := range allNodes {
 			j.injectLong(f, f.name+" "+history.NodeName(victim), victim)
 		}
 	}
-	for _, f := range []fault{isolate, pause, isolate} {
+	for _, f := range shortFaults {
 		for _, victim := range allNodes {
 			j.injectShort(f, victim)
 		}
@@ -43,8 +53,9 @@ func (j *judge) injectFaults() {
 	j.injectLong(kill, "kill all nodes", allNodes...)
 }
 
-// during records a fault that lasts as long as run does. After a violation, it does nothing.
-func (j *judge) during(name string, victims []int, run func()) {
+// inject calls run, records that time as a fault, and then expects the cluster to serve. After a violation, it does
+// nothing.
+func (j *judge) inject(name string, victims []int, run func()) {
 	if j.ctx.Err() != nil {
 		return
 	}
@@ -55,8 +66,10 @@ func (j *judge) during(name string, victims []int, run func()) {
 	j.awaitService(allNodes, "the cluster does not serve after the fault")
 }
 
+// injectLong checks that the cluster works without the victims. It keeps up the fault until the other nodes have
+// served a write and a read, and for holdTime longer. If all nodes are victims, it ends the fault at once.
 func (j *judge) injectLong(f fault, name string, victims ...int) {
-	j.during(name, victims, func() {
+	j.inject(name, victims, func() {
 		f.begin(victims...)
 		if healthy := except(victims...); len(healthy) > 0 {
 			problem := "the majority does not serve"
@@ -72,10 +85,10 @@ func (j *judge) injectLong(f fault, name string, victims ...int) {
 	j.sleep(restTime)
 }
 
-// injectShort finds the bugs that a long fault hides. By the end of a long fault, the clients of a deposed leader
-// have given up, and a snapshot repairs that leader's log.
+// injectShort ends a fault while requests to the victim are still in flight, which finds bugs that a long fault hides.
+// By the end of a long fault, a deposed leader's clients have given up, and a snapshot may repair that leader's log.
 func (j *judge) injectShort(f fault, victim int) {
-	j.during("briefly "+f.name+" "+history.NodeName(victim), []int{victim}, func() {
+	j.inject("briefly "+f.name+" "+history.NodeName(victim), []int{victim}, func() {
 		f.begin(victim)
 		j.sleep(shortTime)
 		j.announce("    that fault ends")
@@ -83,14 +96,15 @@ func (j *judge) injectShort(f fault, victim int) {
 	})
 }
 
-// restartWithout kills all nodes at the moment of an acknowledgment, which finds a reply that precedes its save. The
-// node that was absent before then returns with an old log, which must not win.
+// restartWithout checks that an acknowledged write is on a majority's disks. It kills all nodes right after an
+// acknowledgment, so a node that responds before it saves loses the write. It then restarts all but one node. The node
+// that the previous call has left down returns with an old log, and must not win the election.
 func (j *judge) restartWithout(absent int) {
 	name := history.NodeName(absent)
-	j.during("kill all nodes right after a write, and restart all but "+name, allNodes, func() {
+	j.inject("kill all nodes right after a write, and restart all but "+name, allNodes, func() {
 		j.awaitAcknowledgment("-without-" + name)
 		j.kill(allNodes...)
-		j.startEvenIfPeersAreNeeded(except(absent), []int{absent})
+		j.startWithout(except(absent), []int{absent})
 		j.awaitService(allNodes, "the restarted nodes do not serve")
 	})
 }
@@ -98,13 +112,17 @@ func (j *judge) restartWithout(absent int) {
 func (j *judge) pause(victims ...int)  { j.signal(syscall.SIGSTOP, victims...) }
 func (j *judge) resume(victims ...int) { j.signal(syscall.SIGCONT, victims...) }
 
+// isolate cuts the links between the victims and the other nodes. Clients still reach every node.
 func (j *judge) isolate(victims ...int) {
 	links := cluster.NewLinks(Nodes)
 	links.Separate(victims, except(victims...))
 	j.network.SetLinks(links)
 }
 
-// except returns all other nodes.
+// reconnect restores all links.
+func (j *judge) reconnect(...int) { j.network.SetLinks(nil) }
+
+// except returns all nodes but the given nodes.
 func except(nodes ...int) []int {
 	return slices.DeleteFunc(slices.Clone(allNodes), func(n int) bool { return slices.Contains(nodes, n) })
 }

@@ -1,10 +1,12 @@
 // Package judge tests any program that follows the contract in README.md, for make partition BIN=PROGRAM.
 //
-// The judge knows nothing of the program but its responses.
+// The judge runs three processes of the program, sends them reads and writes, and meanwhile injects faults. It knows
+// nothing of the program but its responses. [Run] is the whole procedure, and the other files have its steps:
 //
-//   - faults.go: the schedule of faults.
-//   - nodes.go: the processes.
-//   - clients.go: the requests.
+//   - faults.go: the faults, in their order.
+//   - nodes.go: starting and killing the processes.
+//   - clients.go: the clients, and the keys that they use.
+//   - requests.go: one read or write over HTTP.
 //   - check.go: the verdict on the responses.
 //   - output.go: what the nodes print.
 //   - evidence.go: what the report shows of a violation.
@@ -28,35 +30,41 @@ import (
 // Nodes is the size of the cluster.
 const Nodes = 3
 
+// allNodes has the nodes' indexes. The index 0 is the node that the user knows as node1.
 var allNodes = []int{0, 1, 2}
 
+// README.md promises these time limits to the program's author.
 const (
-	listenLimit  = 10 * time.Second // from a node's start until its HTTP port is open
-	voteLimit    = 5 * time.Second  // from then until the node is a voter
-	serviceLimit = 15 * time.Second // until a healthy majority serves
-	requestLimit = 2 * time.Second
+	listenLimit  = 10 * time.Second // A node must open its HTTP port this soon after its start.
+	voteLimit    = 5 * time.Second  // A new node then has this long to become a voter.
+	serviceLimit = 15 * time.Second // A healthy majority must serve a write and a read within this time.
+	requestLimit = 2 * time.Second  // A client waits this long for a response.
 )
 
-// judge is one run.
+const pollInterval = 20 * time.Millisecond
+
+// judge has the state of one run.
 type judge struct {
 	network      cluster.Backend
 	program, dir string
 	begin        time.Time
 	nodes        [Nodes]node
-	keySuffix    string // makes the keys fresh, because a store may have kept the data of an earlier run
+	keySuffix    string // It makes the keys fresh, because a store may have kept the data of an earlier run.
 	output       output
-	isQuitting   atomic.Bool // is set once the nodes are asked for their stacks
-	stacks       string
-	ctx          context.Context // ends with the first violation
-	cancel       context.CancelFunc
+	isQuitting   atomic.Bool // It is set once the judge sends SIGQUIT, so the nodes may exit.
+	stacks       string      // The nodes have printed this after SIGQUIT.
 
-	mu     sync.Mutex // guards the following fields
+	// ctx ends with the first violation or refusal. The remaining steps of Run then return without waiting.
+	ctx    context.Context
+	cancel context.CancelFunc
+
+	mu     sync.Mutex // It guards the fields below against the clients and the goroutines that wait for processes.
 	ops    []operation
 	result history.Result
 }
 
-// Run judges a program, whose path is absolute, on a network on which no node runs yet. The nodes' working
-// directories are in dir.
+// Run judges the program at an absolute path. No node may be running on the network yet. The nodes get their working
+// directories in dir.
 func Run(network cluster.Backend, program, dir string) history.Result {
 	j := newJudge(network, program, dir)
 	j.formCluster()
@@ -90,24 +98,27 @@ func newJudge(network cluster.Backend, program, dir string) *judge {
 // formCluster gives each node time to join before the next node starts.
 func (j *judge) formCluster() {
 	for _, n := range allNodes {
-		if j.nodes[n].pid == 0 {
+		if j.nodes[n].isDown() { // The node is up already if an earlier node has needed it.
 			j.announce("start " + history.NodeName(n))
-			j.startEvenIfPeersAreNeeded([]int{n}, allNodes[n+1:])
+			laterNodes := allNodes[n+1:]
+			j.startWithout([]int{n}, laterNodes)
 		}
 		j.sleep(voteLimit)
 	}
 }
 
+// now returns the time since the run began.
 func (j *judge) now() time.Duration { return time.Since(j.begin) }
 
+// announce shows a step of the judge on the terminal, and among the nodes' output in the report.
 func (j *judge) announce(step string) {
 	if j.ctx.Err() == nil {
 		fmt.Fprintf(os.Stderr, "%5.1f s: %s\n", j.now().Seconds(), step)
-		j.output.add(outputLine{j.now(), judgeSource, step})
+		j.output.add(judgeLine(j.now(), step))
 	}
 }
 
-// sleep returns early after a violation.
+// sleep waits for d, or until the run ends.
 func (j *judge) sleep(d time.Duration) {
 	select {
 	case <-time.After(d):
@@ -125,20 +136,22 @@ func (j *judge) poll(limit time.Duration, isDone func() bool) bool {
 		if j.now() > deadline {
 			break
 		}
-		j.sleep(20 * time.Millisecond)
+		j.sleep(pollInterval)
 	}
 	return false
 }
 
 // await waits for a condition. If the limit passes first, it reports that the run makes no progress.
 func (j *judge) await(limit time.Duration, guarantee, problem string, isDone func() bool) {
-	if !j.poll(limit, isDone) && j.ctx.Err() == nil {
+	wasInTime := j.poll(limit, isDone)
+	if !wasInTime && j.ctx.Err() == nil {
 		j.violate(verdict.NoProgress, guarantee, problem)
-		j.askForStacks() // The fault is still on, and its end could free the nodes.
+		j.askForStacks() // Ask at once, because the end of the current fault could free a stuck node.
 	}
 }
 
-// violate records a violation, and ends the run.
+// violate records a violation, and ends the run. A wrong result is dated by the last operation of its evidence. A lack
+// of progress has no such operations, so it shows what each client has tried last.
 func (j *judge) violate(kind verdict.Kind, guarantee, summary string, evidence ...operation) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -164,7 +177,7 @@ func (j *judge) refuse(reason string) {
 	j.cancel()
 }
 
-// finish adds what the report shows.
+// finish returns the result, with the chart's data and the evidence for each violation.
 func (j *judge) finish() history.Result {
 	r := j.result
 	r.Duration = j.now()

@@ -18,14 +18,23 @@ import (
 	"dbdb/tests/verdict"
 )
 
-// node is the process of one node.
-type node struct {
-	pid    int           // is 0 while the node is down
-	exited chan struct{} // is closed when the process has ended
-	kills  atomic.Int64  // rises before and after each kill, so it is odd during a kill
+// This file starts, signals and kills the processes of the program under test. It also notices a process that ends by
+// itself, and tells a crash of the store from a program that cannot start at all.
 
-	hasListened atomic.Bool // in any of its starts
+// node is the state of one of the program's three nodes, which outlasts its restarts.
+type node struct {
+	pid         int           // It is 0 while the node is down.
+	exited      chan struct{} // It is closed when the current process has ended.
+	hasListened atomic.Bool   // It is set once any process of the node has opened its HTTP port.
+	// killEdges rises at the beginning and at the end of each kill. A client that reads it before and after a request
+	// can therefore tell whether a kill has overlapped the request.
+	killEdges atomic.Int64
 }
+
+func (n *node) isDown() bool { return n.pid == 0 }
+
+// isDuringKill reports whether a value of killEdges was read while the judge was killing the node.
+func isDuringKill(killEdges int64) bool { return killEdges%2 == 1 }
 
 // start launches all the nodes before it waits, because a node may need its peers before it listens.
 func (j *judge) start(nodes ...int) {
@@ -33,23 +42,30 @@ func (j *judge) start(nodes ...int) {
 	j.awaitListening(nodes...)
 }
 
-// startEvenIfPeersAreNeeded starts some nodes. If they do not listen without the absent nodes, it starts those too.
-func (j *judge) startEvenIfPeersAreNeeded(nodes, absent []int) {
+// startWithout starts some nodes while the absent nodes stay down. The contract allows a store not to listen until its
+// peers are up. For such a store, startWithout starts the absent nodes after all, and notes that in the result.
+func (j *judge) startWithout(nodes, absent []int) {
 	j.launch(nodes...)
-	isSilent := func(n int) bool { return !j.listens(n) }
-	needsPeers := len(absent) > 0 && !j.poll(listenLimit, func() bool { return !slices.ContainsFunc(nodes, isSilent) })
-	if needsPeers && j.ctx.Err() == nil {
-		note := fmt.Sprintf("A node did not listen without %s, so the judge started all nodes.", history.NodeName(absent[0]))
-		j.announce("    " + note)
-		if !slices.Contains(j.result.Notes, note) {
-			j.result.Notes = append(j.result.Notes, note)
+	if len(absent) > 0 {
+		listenAlone := j.poll(listenLimit, func() bool { return j.allListen(nodes) })
+		if !listenAlone && j.ctx.Err() == nil {
+			j.note(fmt.Sprintf("A node did not listen without %s, so the judge started all nodes.", history.NodeName(absent[0])))
+			j.launch(absent...)
+			nodes = allNodes
 		}
-		j.launch(absent...)
-		nodes = allNodes
 	}
 	j.awaitListening(nodes...)
 }
 
+// note announces a remark, and adds it to the result unless it is there already.
+func (j *judge) note(text string) {
+	j.announce("    " + text)
+	if !slices.Contains(j.result.Notes, text) {
+		j.result.Notes = append(j.result.Notes, text)
+	}
+}
+
+// awaitListening reports a violation if a node does not open its HTTP port in time.
 func (j *judge) awaitListening(nodes ...int) {
 	for _, n := range nodes {
 		problem := fmt.Sprintf("%s does not listen on %s within %v", history.NodeName(n), j.network.Addr(n), listenLimit)
@@ -65,23 +81,34 @@ func (j *judge) awaitListening(nodes ...int) {
 	}
 }
 
-func (j *judge) listens(n int) bool {
-	conn, err := net.DialTimeout("tcp", j.network.Addr(n), requestLimit)
-	return err == nil && conn.Close() == nil
+func (j *judge) allListen(nodes []int) bool {
+	isSilent := func(n int) bool { return !j.listens(n) }
+	return !slices.ContainsFunc(nodes, isSilent)
 }
 
+func (j *judge) listens(n int) bool {
+	conn, err := net.DialTimeout("tcp", j.network.Addr(n), requestLimit)
+	if err != nil {
+		return false
+	}
+	return conn.Close() == nil
+}
+
+// launch starts the nodes' processes, without waiting for them to listen.
 func (j *judge) launch(nodes ...int) {
 	for _, n := range nodes {
 		if j.ctx.Err() != nil {
 			return
 		}
-		if err := j.startProcess(n); err != nil {
+		err := j.startProcess(n)
+		if err != nil {
 			j.refuse(fmt.Sprintf("the judge cannot start %s: %v", history.NodeName(n), err))
 		}
 	}
 }
 
-// startProcess uses the same command line each time.
+// startProcess starts a node, and watches for its exit. The first node bootstraps the cluster, and the others join it.
+// A restart has the same command line and working directory.
 func (j *judge) startProcess(n int) error {
 	node, name := &j.nodes[n], history.NodeName(n)
 	flags := []string{"--join", j.network.Addr(0)}
@@ -109,17 +136,20 @@ func (j *judge) startProcess(n int) error {
 		_ = cmd.Wait() // ProcessState says how the process ended.
 		stdout.endLine()
 		stderr.endLine()
-		if node.kills.Load()%2 == 0 && !j.isQuitting.Load() {
+		wasEndedByJudge := isDuringKill(node.killEdges.Load()) || j.isQuitting.Load()
+		if !wasEndedByJudge {
 			j.reportExit(n, cmd.ProcessState)
 		}
 	}()
 	return nil
 }
 
-// reportExit gives no verdict on a node that has never listened, because the store in it may not have run at all.
+// reportExit ends the run because a node has exited by itself. That is a violation, unless the node has never listened.
+// The store may then not have run at all, so the judge gives advice instead of a verdict.
 func (j *judge) reportExit(n int, state *os.ProcessState) {
 	name := history.NodeName(n)
-	output := history.LastOf(j.output.since(0, name), 40) // That is enough for a stack trace.
+	const linesOfAStackTrace = 40
+	output := history.LastOf(j.output.since(0, name), linesOfAStackTrace)
 	summary := fmt.Sprintf("%s has ended by itself (%v). Its last output:\n%s", name, state, strings.Join(output, "\n"))
 	if j.nodes[n].hasListened.Load() {
 		j.violate(verdict.WrongResult, history.Stability, summary)
@@ -128,29 +158,33 @@ func (j *judge) reportExit(n int, state *os.ProcessState) {
 	j.refuse(fmt.Sprintf("BIN does not start. %s\n%s", summary, adviceOnStarting(j.program)))
 }
 
-// adviceOnStarting adds what the system's own errors leave out. They call a script missing if its interpreter is.
+// adviceOnStarting guesses why a program does not start. The system's own error misleads: it calls a script missing if
+// only the script's interpreter is missing.
 func adviceOnStarting(program string) string {
 	content, err := os.ReadFile(program)
+	if err != nil {
+		return err.Error()
+	}
 	firstLine, _, _ := bytes.Cut(content, []byte("\n"))
 	isText := !bytes.Contains(content, []byte{0})
 	switch {
-	case err != nil:
-		return err.Error()
 	case isText && bytes.HasSuffix(firstLine, []byte("\r")):
 		return "The script has Windows line ends (CRLF). Save it with LF"
 	case bytes.HasPrefix(firstLine, []byte("#!")):
-		return fmt.Sprintf("If a file was not found: the interpreter of %q must exist, and other files need absolute paths", firstLine)
+		return fmt.Sprintf("If a file was not found: the interpreter of %q must exist, and other files need absolute paths",
+			firstLine)
 	case isText:
 		return "A script must begin with its interpreter, as in #!/bin/sh"
 	}
 	return "If that output is not the program's own: it must be built for Linux on " + runtime.GOARCH
 }
 
-// signal skips the nodes that are down. If a process has ended by itself, reportExit reports that.
+// signal sends a signal to the process group of each node that is up.
 func (j *judge) signal(signal syscall.Signal, nodes ...int) {
 	for _, n := range nodes {
-		if pid := j.nodes[n].pid; pid != 0 {
-			_ = syscall.Kill(-pid, signal)
+		if node := &j.nodes[n]; !node.isDown() {
+			// A negative pid names a group. The call fails if the node has exited, which reportExit reports.
+			_ = syscall.Kill(-node.pid, signal)
 		}
 	}
 }
@@ -158,18 +192,19 @@ func (j *judge) signal(signal syscall.Signal, nodes ...int) {
 // kill signals all the nodes before it waits, so that none has time to finish a save.
 func (j *judge) kill(nodes ...int) {
 	for _, n := range nodes {
-		j.nodes[n].kills.Add(1)
+		j.nodes[n].killEdges.Add(1)
 	}
 	j.signal(syscall.SIGKILL, nodes...)
 	for _, n := range nodes {
 		node := &j.nodes[n]
-		if node.pid != 0 {
+		if !node.isDown() {
 			<-node.exited
 		}
 		node.pid = 0
 		// A store that escapes the signal would pass without ever losing its memory.
-		problem := history.NodeName(n) + " still listens after SIGKILL. The store must stay in the process group of BIN, so start it with exec"
+		problem := history.NodeName(n) + " still listens after SIGKILL. " +
+			"The store must stay in the process group of BIN, so start it with exec"
 		j.await(listenLimit, history.Stability, problem, func() bool { return !j.listens(n) })
-		node.kills.Add(1)
+		node.killEdges.Add(1)
 	}
 }

@@ -9,14 +9,19 @@ import (
 	"time"
 )
 
-// These limits keep a program that prints in a loop from filling the memory. The judge learns only at the end when a
-// violation has happened, so each second of each source has its own allowance.
+// This file keeps what the nodes print, line by line and with times, so that the report can show it.
+//
+// A program that prints in a loop must not fill the judge's memory. But keeping only the latest lines would not do,
+// because the judge learns only at the end when a violation has happened. So each stream has an allowance of bytes
+// for each second of the run.
+
 const (
 	maxBytesPerSecond = 512 << 10
-	maxLineBytes      = 1000
-	lineOverhead      = 40
+	maxLineBytes      = 1000 // The rest of a longer line is dropped.
+	lineOverhead      = 40   // A line takes this many bytes of memory besides its text.
 )
 
+// judgeSource is the source of the judge's own lines. A node's lines have a source such as "node1 stdout".
 const judgeSource = "JUDGE"
 
 // outputLine is a line that a node has printed, or a step of the judge.
@@ -25,35 +30,44 @@ type outputLine struct {
 	source, text string
 }
 
+func judgeLine(at time.Duration, text string) outputLine {
+	return outputLine{at: at, source: judgeSource, text: text}
+}
+
 func (l outputLine) String() string {
 	return fmt.Sprintf("%8.3f %s: %s", l.at.Seconds(), l.source, l.text)
 }
+
+// size returns how much of an allowance the line uses.
 func (l outputLine) size() int { return lineOverhead + len(l.text) }
 
-// output has the lines of a run.
+// output has the lines of a run. Its zero value is empty, and it is safe for concurrent use.
 type output struct {
 	mu      sync.Mutex
 	seconds map[sourceSecond]*keptLines
 }
 
+// sourceSecond identifies one second of one source, which is the unit that has an allowance.
 type sourceSecond struct {
 	source string
 	begin  time.Duration
 }
 
+// keptLines has the lines of one sourceSecond that fit into its allowance.
 type keptLines struct {
-	lines          []outputLine
-	bytes, dropped int
+	lines   []outputLine
+	bytes   int // This is the sum of the lines' sizes.
+	dropped int // This many older lines did not fit.
 }
 
-// add drops the oldest lines of a full second, because a program's last lines say why it has ended.
+// add records a line. If its second is full, the oldest lines go, because a program's last lines say why it has ended.
 func (o *output) add(line outputLine) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.seconds == nil {
 		o.seconds = map[sourceSecond]*keptLines{}
 	}
-	second := sourceSecond{line.source, line.at.Truncate(time.Second)}
+	second := sourceSecond{source: line.source, begin: line.at.Truncate(time.Second)}
 	if o.seconds[second] == nil {
 		o.seconds[second] = &keptLines{}
 	}
@@ -67,13 +81,14 @@ func (o *output) add(line outputLine) {
 	}
 }
 
-// all returns the lines in the order of their times.
+// all returns the lines in the order of their times, with a notice wherever lines were dropped.
 func (o *output) all() (lines []outputLine) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for second, kept := range o.seconds {
 		if kept.dropped > 0 {
-			lines = append(lines, outputLine{kept.lines[0].at, second.source, droppedText(kept.dropped)})
+			notice := outputLine{at: kept.lines[0].at, source: second.source, text: droppedText(kept.dropped)}
+			lines = append(lines, notice)
 		}
 		lines = append(lines, kept.lines...)
 	}
@@ -85,7 +100,7 @@ func droppedText(count int) string {
 	return fmt.Sprintf("[the judge has dropped %d lines here]", count)
 }
 
-// since returns what a node has printed from a time on.
+// since returns what the named node has printed on both its streams, from the given time on.
 func (o *output) since(from time.Duration, node string) (lines []string) {
 	for _, line := range o.all() {
 		if line.at >= from && strings.HasPrefix(line.source, node) {
@@ -95,11 +110,11 @@ func (o *output) since(from time.Duration, node string) (lines []string) {
 	return lines
 }
 
-// stream is a node's stdout or stderr. A program may write a line in several parts.
+// stream is the io.Writer for a node's stdout or stderr. It assembles lines, which a program may write in pieces.
 type stream struct {
 	judge *judge
 	name  string
-	line  []byte
+	line  []byte // This is the unfinished line.
 }
 
 func (s *stream) Write(text []byte) (int, error) {
@@ -113,9 +128,10 @@ func (s *stream) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
+// endLine records the unfinished line, unless it is empty.
 func (s *stream) endLine() {
 	if len(s.line) > 0 {
-		s.judge.output.add(outputLine{s.judge.now(), s.name, string(s.line)})
+		s.judge.output.add(outputLine{at: s.judge.now(), source: s.name, text: string(s.line)})
 	}
 	s.line = s.line[:0]
 }

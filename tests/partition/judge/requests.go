@@ -1,0 +1,137 @@
+package judge
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"strings"
+
+	"dbdb/tests/partition/history"
+	"dbdb/tests/verdict"
+)
+
+// This file sends one read or write to a node, in the format that README.md prescribes, and records its outcome.
+
+// operation is a request with its response.
+type operation struct {
+	history.Op
+	node    int
+	isWrite bool
+	key     string
+	value   string // This is the value that was written or read.
+}
+
+// noValue is the value of a missing key. A deletion is a write of noValue.
+const noValue = ""
+
+func (op operation) succeeded() bool { return op.Outcome == history.Succeeded }
+
+// httpClient follows no redirect. It reuses no connection, because Go may repeat a request on a reused connection.
+var httpClient = &http.Client{
+	Timeout:       requestLimit,
+	Transport:     &http.Transport{DisableKeepAlives: true},
+	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+}
+
+// write sets or deletes a key at node n. Without a status 2xx, the outcome is unknown, because the write may still
+// take effect.
+func (j *judge) write(n int, key, value string) operation {
+	op := j.newOperation(n, key)
+	op.isWrite = true
+	op.value = value
+	op.Text = fmt.Sprintf("set %s to %q", key, value)
+	body := fmt.Sprintf(`{"op": "set", "key": %q, "value": %q}`, key, value)
+	if value == noValue {
+		op.Text = "del " + key
+		body = fmt.Sprintf(`{"op": "del", "key": %q}`, key)
+	}
+	url := "http://" + j.network.Addr(n) + "/apply"
+	resp := readResponse(httpClient.Post(url, "application/json", strings.NewReader(body)))
+	isAcknowledged := 200 <= resp.status && resp.status <= 299
+	if !isAcknowledged {
+		return j.record(op, history.Unknown, " → "+resp.description)
+	}
+	return j.record(op, history.Succeeded, "")
+}
+
+// read gets a key from node n. A node may refuse a read, but status 200 with a malformed body is a violation.
+func (j *judge) read(n int, key string) operation {
+	op := j.newOperation(n, key)
+	op.Text = "get " + key
+	killEdgesBefore := j.nodes[n].killEdges.Load()
+	url := "http://" + j.network.Addr(n) + "/get?key=" + key
+	resp := readResponse(httpClient.Get(url))
+	if resp.status != http.StatusOK {
+		return j.record(op, history.Failed, " → "+resp.description)
+	}
+	if value, ok := parseValue(resp.body); ok {
+		op.value = value
+		return j.record(op, history.Succeeded, fmt.Sprintf(" → %q", value))
+	}
+
+	op = j.record(op, history.Failed, " → "+resp.description)
+	// The judge's own signals can cut a response short. Without a Content-Length, that looks like malformed JSON.
+	overlapsKill := isDuringKill(killEdgesBefore) || j.nodes[n].killEdges.Load() != killEdgesBefore
+	if !overlapsKill && !j.isQuitting.Load() {
+		summary := history.NodeName(n) + " responds to a read with malformed JSON. " +
+			`Status 200 needs a body such as {"data":"23"} or {"data":""}`
+		j.violate(verdict.WrongResult, history.Stability, summary, op)
+	}
+	return op
+}
+
+// parseValue returns the string in a body such as {"data":"23"}.
+func parseValue(body []byte) (value string, ok bool) {
+	var fields map[string]json.RawMessage // A struct would also accept "Data".
+	if err := json.Unmarshal(body, &fields); err != nil {
+		return "", false
+	}
+	var data *string // A plain string would also accept null.
+	if err := json.Unmarshal(fields["data"], &data); err != nil || data == nil {
+		return "", false
+	}
+	return *data, true
+}
+
+// response is what a client has received.
+type response struct {
+	status      int // It is 0 unless a whole response has arrived.
+	body        []byte
+	description string // The report shows this text if the operation did not succeed.
+}
+
+// readResponse takes the results of a call of httpClient.
+func readResponse(resp *http.Response, err error) response {
+	if os.IsTimeout(err) {
+		return response{description: fmt.Sprint("no response within ", requestLimit)}
+	}
+	if err != nil {
+		return response{description: err.Error()}
+	}
+	defer resp.Body.Close()
+	const maxBodyBytes = 1 << 20
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxBodyBytes))
+	if err != nil {
+		return response{description: err.Error()}
+	}
+	description := fmt.Sprintf("status %d, %#.200q", resp.StatusCode, strings.TrimSpace(string(body)))
+	return response{status: resp.StatusCode, body: body, description: description}
+}
+
+// newOperation returns an operation that is called now.
+func (j *judge) newOperation(n int, key string) operation {
+	return operation{Op: history.Op{Client: "client of " + history.NodeName(n), Call: j.now()}, node: n, key: key}
+}
+
+// record adds an operation that returns now to the history.
+func (j *judge) record(op operation, outcome history.Outcome, responseText string) operation {
+	op.Return = j.now()
+	op.Outcome = outcome
+	op.Text += responseText
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.ops = append(j.ops, op)
+	return op
+}
