@@ -6,28 +6,34 @@ import (
 	"strings"
 )
 
+// This file shortens the nodes' logs for the HTML page. During a fault, a node may log the same complaint hundreds of
+// times, which would bury the lines that matter.
+
 // logDetail matches what may differ between repetitions of a log line: the time, ports and numeric attributes.
 var logDetail = regexp.MustCompile(`^ *[\d.]+ |=\d\S*|:\d+`)
 
-// foldRepeats replaces the repetitions of a log line with their count. After each fault, it starts afresh.
+// foldRepeats keeps the first of several similar log lines, and appends the number of the others to it. A line is never
+// folded across the mark of a fault, so the reader sees what each fault has caused.
 func foldRepeats(lines []string) (folded []string) {
-	positions := map[string]int{}
-	repeats := map[int]int{}
+	firstIndex := map[string]int{} // For a line without its details, this is the index in folded of its first instance.
+	repeats := map[int]int{}       // For an index in folded, this is the number of lines that were left out.
 	for _, line := range lines {
-		isStack := !strings.Contains(line, "level=")
-		if isStack || strings.Contains(line, "FAULT: ") {
-			clear(positions)
+		// A line without a level is no log record. It may belong to a stack trace, which must stay whole.
+		isRecord := strings.Contains(line, "level=")
+		marksFault := strings.Contains(line, "FAULT: ")
+		if !isRecord || marksFault {
+			clear(firstIndex)
 		}
-		key := logDetail.ReplaceAllString(line, "")
-		if position, seen := positions[key]; seen {
-			repeats[position]++
+		pattern := logDetail.ReplaceAllString(line, "")
+		if k, isRepeat := firstIndex[pattern]; isRepeat {
+			repeats[k]++
 			continue
 		}
-		positions[key] = len(folded)
+		firstIndex[pattern] = len(folded)
 		folded = append(folded, line)
 	}
-	for position, count := range repeats {
-		folded[position] += fmt.Sprintf("  (and %d more like it)", count)
+	for k, count := range repeats {
+		folded[k] += fmt.Sprintf("  (and %d more like it)", count)
 	}
 	return folded
 }

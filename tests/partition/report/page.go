@@ -12,23 +12,30 @@ import (
 	"dbdb/tests/partition/history"
 )
 
+// This file writes the report as an HTML page. The layout is in report.html, which gets a [Report] as its data.
+
 //go:embed report.html
 var reportHTML string
 
-var reportTemplate = template.Must(template.New("report").Funcs(template.FuncMap{
+var reportTemplate = template.Must(template.New("report").Funcs(templateFuncs).Parse(reportHTML))
+
+// templateFuncs are the functions that report.html calls.
+var templateFuncs = template.FuncMap{
 	"verdict":       history.Result.Verdict,
 	"failed":        history.Result.Failed,
 	"title":         history.Result.Title,
 	"name":          history.Result.Name,
-	"chart":         drawChart,
 	"circumstances": history.Result.Circumstances,
+	"chart":         drawChart,
 	"shortStack":    ShortStack,
 	"foldRepeats":   foldRepeats,
-	"seconds":       func(d time.Duration) string { return fmt.Sprintf("%.3f", d.Seconds()) },
+	"seconds":       formatSeconds,
 	"isNever":       func(d time.Duration) bool { return d == history.Never },
-}).Parse(reportHTML))
+}
 
-// Write writes a self-contained HTML file.
+func formatSeconds(d time.Duration) string { return fmt.Sprintf("%.3f", d.Seconds()) }
+
+// Write writes the report as one HTML file that refers to no other file, so it can be mailed or kept by CI.
 func (r Report) Write(path string) error {
 	var page strings.Builder
 	if err := reportTemplate.Execute(&page, r); err != nil {
@@ -37,7 +44,8 @@ func (r Report) Write(path string) error {
 	return writePage(path, page.String())
 }
 
-// WriteUnfinished replaces the previous run's report until there is a verdict.
+// WriteUnfinished writes a page that says that the run has no verdict yet. The suite calls it first, so that nobody
+// mistakes the previous run's report for the report of a run that was aborted.
 func WriteUnfinished(path string, seed uint64) error {
 	return writePage(path, fmt.Sprintf(unfinishedReport, seed))
 }
@@ -46,6 +54,7 @@ const unfinishedReport = `<!doctype html><title>dbdb partition report</title>
 <p>The run with <code>-seed %d</code> has no verdict. It is still running, or the terminal shows why it ended.
 `
 
+// writePage creates or replaces the file, and creates its directory if necessary.
 func writePage(path, page string) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err

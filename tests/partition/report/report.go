@@ -10,14 +10,20 @@ import (
 	"dbdb/tests/verdict"
 )
 
+// This file combines the results of all stages of make partition into one verdict. The terminal's summary and the HTML
+// page both take their conclusions from here, so they always agree.
+
 // Report is all that make partition has found.
 type Report struct {
-	Core    []verdict.Tally  // of the stages before the suite
-	Results []history.Result // one for each backend
+	// Core has a tally for each stage that checked the core, package raft, before the suite began.
+	Core []verdict.Tally
+	// Results has a result for each backend that ran: virtual time, real processes, or both.
+	Results []history.Result
 	// HasTestFailed is set if the test has printed an error of its own, such as for flags that selected nothing.
 	HasTestFailed bool
 }
 
+// tallies returns the tallies of all stages, in the order in which they ran.
 func (r Report) tallies() []verdict.Tally {
 	tallies := slices.Clone(r.Core)
 	for _, result := range r.Results {
@@ -31,7 +37,7 @@ func (r Report) Failed() bool {
 	return r.HasTestFailed || verdict.Gravest(r.Core...) != nil || slices.ContainsFunc(r.Results, history.Result.Failed)
 }
 
-// Headline names the gravest kind that was found.
+// Headline is the verdict in one line. It names the gravest kind of finding, if there is one.
 func (r Report) Headline() string { return verdict.Headline(r.tallies()...) }
 
 // Verdict says what all stages have checked and found.
@@ -47,19 +53,20 @@ func (r Report) Verdict() string {
 	return text
 }
 
-// Scope says how much each backend has run, in a line each. A short run passes with few seeds and faults.
+// Scope says how much each backend has run, in a line each. A pass means little if it had few seeds and faults. For
+// another store than dbdb, Scope instead says what the judge cannot see.
 func (r Report) Scope() string {
 	virtual := "In virtual time, no seed of whole nodes ran.\n"
 	processes := "On real processes, nothing ran.\n"
 	for _, result := range r.Results {
-		if result.Program != "" {
-			const limits = "The judge sees only responses, and never cuts the power. So it cannot find a missing fsync, for example.\n"
-			return strings.Join(append(slices.Clone(result.Notes), limits), "\n")
-		}
-		if result.Backend == history.ProcessesBackend {
+		switch {
+		case result.Program != "":
+			lines := append(slices.Clone(result.Notes), limitsOfJudge)
+			return strings.Join(lines, "\n")
+		case result.Backend == history.ProcessesBackend:
 			processes = fmt.Sprintf("On real processes, 1 run injected %v fault kinds and exercised %v guarantees.\n",
 				result.FaultKinds, result.Exercised())
-		} else {
+		default:
 			virtual = fmt.Sprintf("In virtual time, %s of whole nodes exercised %v guarantees.\n",
 				verdict.Count(result.Tally().Runs, "seed"), result.Exercised())
 		}
@@ -67,34 +74,46 @@ func (r Report) Scope() string {
 	return virtual + processes
 }
 
+const limitsOfJudge = "The judge sees only responses, and never cuts the power. " +
+	"So it cannot find a missing fsync, for example.\n"
+
 // assumedElectionTicks is the election timeout from which DESIGN.md derives the time limits.
 const assumedElectionTicks = 20
 
-// electionHint returns "" unless a changed election timeout may explain a finding of this kind.
+// electionHint warns a student who has changed the election timeout to the given ticks that the suite's time limits
+// no longer fit. It returns "" if the timeout is unchanged, or cannot explain a finding of this kind.
 func electionHint(kind verdict.Kind, ticks int) string {
 	dependsOnTime := kind == verdict.NoProgress || kind == verdict.Slower
 	if !dependsOnTime || ticks == assumedElectionTicks {
 		return ""
 	}
-	return fmt.Sprintf("ElectionTicks in raft/settings.go is %d, but the suite's time limits assume %d.\n", ticks, assumedElectionTicks)
+	return fmt.Sprintf("ElectionTicks in raft/settings.go is %d, but the suite's time limits assume %d.\n",
+		ticks, assumedElectionTicks)
 }
 
-// CoreEvidence returns "" unless the gravest finding is the core's. Among equally grave findings, the core's comes
-// first, because it names a rule of Raft.
+// CoreEvidence returns the output of the core's stage that has the gravest finding, or "" if no such stage has it.
+// The core wins a tie with the suite, because its evidence names the broken rule of Raft.
 func (r Report) CoreEvidence() string { return verdict.Evidence(r.tallies()...) }
 
-// GravestFirst returns the results in the order in which their violations are shown.
+// GravestFirst returns the results in the order of their findings' gravity. Results without a finding come last.
 func (r Report) GravestFirst() []history.Result {
 	rank := func(result history.Result) int {
 		if found := result.Finding(); found != nil {
-			return int(found.Kind)
+			return int(found.Kind) // A graver kind has a lower number.
 		}
 		return len(verdict.Kinds)
 	}
-	return slices.SortedStableFunc(slices.Values(r.Results), func(a, b history.Result) int { return rank(a) - rank(b) })
+	byRank := func(a, b history.Result) int { return rank(a) - rank(b) }
+	return slices.SortedStableFunc(slices.Values(r.Results), byRank)
 }
 
-// HasEndedEarly reports whether no backend has checked the guarantees in full.
+// HasEndedEarly reports whether a violation has cut every backend short. A guarantee that did not fail has then not
+// been checked in full, and must not be shown as passed.
 func (r Report) HasEndedEarly() bool {
-	return !slices.ContainsFunc(r.Results, func(result history.Result) bool { return !result.HasEndedEarly() })
+	for _, result := range r.Results {
+		if !result.HasEndedEarly() {
+			return false
+		}
+	}
+	return true
 }

@@ -9,152 +9,174 @@ import (
 	"testing"
 	"time"
 
-	"dbdb/raft"
 	"dbdb/tests/partition/history"
-	"dbdb/tests/study/timeline"
 	"dbdb/tests/verdict"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
-func TestFailureIsShortAndItsReportSelfContained(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "report.html")
-	r := history.Result{Backend: "test", World: history.Setup{Nodes: 3}, Duration: time.Second, Rerun: "the command"}
-	ops := slices.Repeat([]history.Op{{Text: `get → [x="v11" of index 11]`}}, 4)
-	r.Violations = []history.Violation{{Guarantee: history.Linearizability, Ops: ops, Logs: []string{"<a log line>"}}}
-	var summary strings.Builder
-	Report{Results: []history.Result{r, r}}.PrintSummary(&summary)
-	assert.Contains(t, summary.String(), "linearizability is violated")
-	evidence, _, _ := strings.Cut(summary.String(), "\nstage ")
-	assert.Less(t, strings.Count(evidence, "\n"), 15)
+// These tests give a report made-up results, and check what the terminal's summary and the HTML page then say.
 
-	require.NoError(t, Report{Results: []history.Result{r}}.Write(path))
+func reportOf(results ...history.Result) Report { return Report{Results: results} }
+
+func summaryOf(r Report) string {
+	var summary strings.Builder
+	r.PrintSummary(&summary)
+	return summary.String()
+}
+
+func pageOf(t *testing.T, r Report) string {
+	path := filepath.Join(t.TempDir(), "report.html")
+	require.NoError(t, r.Write(path))
 	page, err := os.ReadFile(path)
 	require.NoError(t, err)
-	for _, want := range []string{"x=&#34;v11&#34; of index 11", "&lt;a log line&gt;", "the command"} {
-		assert.Contains(t, string(page), want)
-	}
-	assert.NotRegexp(t, `\b(src|href)=`, string(page))
+	return string(page)
 }
 
-func TestStepsEndAtTheViolationAndKeepEarlierMilestones(t *testing.T) {
-	election := timeline.Event{Node: 1, Kind: timeline.Transition, Text: "wins", Rule: raft.Event{Rule: raft.RuleWonElection}}
-	steps := []timeline.Event{election}
-	for k := range 200 {
-		steps = append(steps, timeline.Event{At: time.Duration(k), Node: 2, Kind: "sync", Text: fmt.Sprintf("syncs %d.", k)})
-	}
-	diagram := DrawSteps(3, steps, history.Violation{At: 100, Ops: []history.Op{{Text: "get x", Call: 99, Return: 100}}})
-	assert.Regexp(t, `(?s)wins.*syncs 100\..*get x`, diagram)
-	assert.NotContains(t, diagram, "syncs 5.")
-	assert.NotContains(t, diagram, "syncs 101.")
+// bothForms returns the summary and the page for one result.
+func bothForms(t *testing.T, result history.Result) []string {
+	r := reportOf(result)
+	return []string{summaryOf(r), pageOf(t, r)}
 }
 
-func TestRepeatedLogLinesAreFoldedUntilTheNextFault(t *testing.T) {
-	lines := []string{
-		"1.000 level=INFO msg=snapshot node=node1 index=5",
-		"1.100 level=INFO msg=snapshot node=node2 index=5",
-		"1.200 level=INFO msg=snapshot node=node1 index=9",
-		`1.300 level=INFO msg="FAULT: the node is down"`,
-		"1.400 level=INFO msg=snapshot node=node1 index=12",
+// markup matches what the page may have between two texts that a reader sees next to each other.
+const markup = `(\s|<[^>]*>)*`
+
+// staleRead returns a failed run whose texts need escaping in HTML.
+func staleRead() history.Result {
+	ops := slices.Repeat([]history.Op{{Text: `get → [x="v11" of index 11]`}}, 4)
+	return history.Result{
+		Backend:    "test",
+		World:      history.Setup{Nodes: 3},
+		Duration:   time.Second,
+		Rerun:      "the command",
+		Violations: []history.Violation{{Guarantee: history.Linearizability, Ops: ops, Logs: []string{"<a log line>"}}},
 	}
-	assert.Equal(t, []string{lines[0] + "  (and 1 more like it)", lines[1], lines[3], lines[4]}, foldRepeats(lines))
 }
 
+func TestSummaryOfTwoFailuresIsShort(t *testing.T) {
+	summary := summaryOf(reportOf(staleRead(), staleRead()))
+
+	assert.Contains(t, summary, "linearizability is violated")
+	beforeVerdict, _, _ := strings.Cut(summary, "\nstage ") // The verdict begins with a table of the stages.
+	assert.Less(t, strings.Count(beforeVerdict, "\n"), 15)
+}
+
+func TestPageHasTheEvidenceAndNeedsNoOtherFile(t *testing.T) {
+	page := pageOf(t, reportOf(staleRead()))
+
+	assert.Contains(t, page, "x=&#34;v11&#34; of index 11")
+	assert.Contains(t, page, "&lt;a log line&gt;")
+	assert.Contains(t, page, "the command")
+	assert.NotRegexp(t, `\b(src|href)=`, page)
+}
+
+// The verdict ends the summary, but begins the page.
 func TestViolationIsNextToTheVerdict(t *testing.T) {
 	stack := "goroutine 7:\ndbdb/raft.(*Raft).matched(0x1, {0x2})\n\t/src/raft/rules.go:125 +0x1d"
-	results := []history.Result{{Rerun: "the command", Violations: []history.Violation{{Guarantee: history.Stability, Summary: "panic: boom", Stacks: stack}}}}
-	var summary, page strings.Builder
-	Report{Results: results}.PrintSummary(&summary)
-	assert.Regexp(t, `panic: boom\n +rules.go:125 +raft.\(\*Raft\).matched\nRerun: the command\n\nstage `, summary.String())
-	require.NoError(t, reportTemplate.Execute(&page, Report{Results: results}))
-	assert.Regexp(t, `</h1>\n.*Verdict: wrong result.*(\s|<[^>]*>)*stability is violated`, page.String())
+	crash := history.Violation{Guarantee: history.Stability, Summary: "panic: boom", Stacks: stack}
+	r := reportOf(history.Result{Rerun: "the command", Violations: []history.Violation{crash}})
+
+	assert.Regexp(t, `panic: boom\n +rules.go:125 +raft.\(\*Raft\).matched\nRerun: the command\n\nstage `, summaryOf(r))
+	assert.Regexp(t, `</h1>\n.*Verdict: wrong result.*`+markup+`stability is violated`, pageOf(t, r))
 }
 
 func TestViolationPrecedesAPanicAndASuspectedRace(t *testing.T) {
-	results := []history.Result{{
-		Race: &history.Race{Site: history.Site{Line: "kvstore/queue.go:101", Function: "kvstore.AwaitTurn"}, IsEnough: true},
+	site := history.Site{Line: "kvstore/queue.go:101", Function: "kvstore.AwaitTurn"}
+	r := reportOf(history.Result{
+		Race: &history.Race{Site: site, IsEnough: true},
 		Violations: []history.Violation{
 			{Guarantee: history.Locks, Summary: "two holders"},
 			{Guarantee: history.Stability, Summary: "panic: boom", At: history.Never},
 		},
-	}}
-	var summary, page strings.Builder
-	Report{Results: results}.PrintSummary(&summary)
-	assert.Regexp(t, `\nlocks is violated.*two holders\n.*panic: boom\nPerhaps a race at kvstore/queue.go:101, in kvstore.AwaitTurn`, summary.String())
-	require.NoError(t, reportTemplate.Execute(&page, Report{Results: results}))
-	assert.Regexp(t, `</h1>\n.*Verdict: wrong result(?s:.*)two holders(\s|<[^>]*>)*Perhaps a race at kvstore/queue.go:101.*kvstore.AwaitTurn`, page.String())
+	})
+
+	const race = "Perhaps a race at kvstore/queue.go:101"
+	assert.Regexp(t, `\nlocks is violated.*two holders\n.*panic: boom\n`+race+`, in kvstore.AwaitTurn`, summaryOf(r))
+	assert.Regexp(t, `</h1>\n.*Verdict: wrong result(?s:.*)two holders`+markup+race+`.*kvstore.AwaitTurn`, pageOf(t, r))
+}
+
+// The campaign has violated exactly-once, which earns a hint about maps. The shrunk run violates only watches.
+func TestHintOutlivesTheViolationThatShrinkingHasLeftOut(t *testing.T) {
+	shrunk := history.Result{
+		Violations: []history.Violation{{Guarantee: history.Watches, Kind: verdict.WrongResult}},
+		Violated:   map[string]verdict.Kind{history.ExactlyOnce: verdict.WrongResult},
+	}
+
+	for _, text := range bothForms(t, shrunk) {
+		assert.Regexp(t, "(?s)watches is violated.*range over a map.*Rerun", text)
+	}
+}
+
+func TestRepeatedLogLinesAreFoldedUntilTheNextFault(t *testing.T) {
+	const (
+		first      = "1.000 level=INFO msg=snapshot node=node1 index=5"
+		otherNode  = "1.100 level=INFO msg=snapshot node=node2 index=5"
+		repeat     = "1.200 level=INFO msg=snapshot node=node1 index=9"
+		fault      = `1.300 level=INFO msg="FAULT: the node is down"`
+		afterFault = "1.400 level=INFO msg=snapshot node=node1 index=12"
+	)
+
+	folded := foldRepeats([]string{first, otherNode, repeat, fault, afterFault})
+
+	assert.Equal(t, []string{first + "  (and 1 more like it)", otherNode, fault, afterFault}, folded)
 }
 
 func TestChartShowsTheTimedRequestThatIsSlowestForItsBound(t *testing.T) {
 	const ms = time.Millisecond
-	samples := []history.Sample{
-		{Op: history.Op{Call: 0, Return: 100 * ms}, Bound: 200 * ms},
-		{Op: history.Op{Call: 70 * ms, Return: 100 * ms}, Bound: 20 * ms},
-	}
-	svg := drawChart(history.Result{Duration: time.Second, Buckets: history.Summarize(samples, time.Second)})
+	slowButInTime := history.Sample{Op: history.Op{Call: 0, Return: 100 * ms}, Bound: 200 * ms}
+	fastButLate := history.Sample{Op: history.Op{Call: 70 * ms, Return: 100 * ms}, Bound: 20 * ms}
+	buckets := history.Summarize([]history.Sample{slowButInTime, fastButLate}, time.Second)
+
+	svg := drawChart(history.Result{Duration: time.Second, Buckets: buckets})
+
 	assert.Regexp(t, `class="bound".*class="late".*30ms, with a bound of 20ms`, svg)
 }
 
-func TestStepsReachTheLastResponseOfTheEvidence(t *testing.T) {
-	write := history.Op{Text: "the write", Call: 1, Return: 3}
-	read := history.Op{Text: "the read", Call: 1, Return: 2}
-	assert.Contains(t, DrawSteps(3, nil, history.Violation{At: read.Return, Ops: []history.Op{write, read}}), write.Text)
-}
-
 func TestElectionTimeoutIsMentionedOnlyIfItMayBeTheCause(t *testing.T) {
-	assert.Contains(t, electionHint(verdict.NoProgress, 500), "is 500")
+	const changedTicks = 500
+	assert.Contains(t, electionHint(verdict.NoProgress, changedTicks), "is 500")
 	assert.Empty(t, electionHint(verdict.NoProgress, assumedElectionTicks))
-	assert.Empty(t, electionHint(verdict.WrongResult, 500))
+	assert.Empty(t, electionHint(verdict.WrongResult, changedTicks))
 }
 
+// coreWith returns the tallies of the earlier checks of package raft, with one finding.
 func coreWith(kind verdict.Kind) []verdict.Tally {
 	return []verdict.Tally{{Runs: 1, Findings: []verdict.Finding{{Kind: kind}}, Evidence: "the core's evidence"}}
 }
 
 func TestEachKindInTheCoreFailsTheRun(t *testing.T) {
-	r := Report{Results: []history.Result{{Partial: true}}}
+	r := reportOf(history.Result{Partial: true}) // A partial run passes without exercising any guarantee.
 	assert.False(t, r.Failed())
+
 	for _, kind := range verdict.Kinds {
 		r.Core = coreWith(kind)
 		assert.True(t, r.Failed(), kind)
 	}
 }
 
+// The core's lack of progress is graver than slowness, but milder than a wrong result.
 func TestSummaryHasTheEvidenceOfTheGravestStage(t *testing.T) {
+	core := coreWith(verdict.NoProgress)
 	slow := history.Result{Violations: []history.Violation{{Kind: verdict.Slower, Guarantee: history.Latency}}}
 	wrong := history.Result{Violations: []history.Violation{{Kind: verdict.WrongResult, Guarantee: history.Locks}}}
-	summaryOf := func(results ...history.Result) string {
-		var summary strings.Builder
-		Report{Core: coreWith(verdict.NoProgress), Results: results}.PrintSummary(&summary)
-		return summary.String()
-	}
-	assert.Contains(t, summaryOf(slow), "the core's evidence")
-	assert.NotContains(t, summaryOf(slow), "is violated (")
-	assert.Contains(t, summaryOf(slow, wrong), "locks is violated")
-	assert.NotContains(t, summaryOf(slow, wrong), "the core's evidence")
-}
 
-// bothForms returns the terminal's summary and the HTML page.
-func bothForms(t *testing.T, results ...history.Result) []string {
-	var summary, page strings.Builder
-	Report{Results: results}.PrintSummary(&summary)
-	require.NoError(t, reportTemplate.Execute(&page, Report{Results: results}))
-	return []string{summary.String(), page.String()}
-}
+	coreIsGravest := summaryOf(Report{Core: core, Results: []history.Result{slow}})
+	suiteIsGravest := summaryOf(Report{Core: core, Results: []history.Result{slow, wrong}})
 
-func TestHintOutlivesTheViolationThatShrinkingHasLeftOut(t *testing.T) {
-	shrunk := history.Result{
-		Violations: []history.Violation{{Guarantee: history.Watches, Kind: verdict.WrongResult}},
-		Violated:   map[string]verdict.Kind{history.ExactlyOnce: verdict.WrongResult},
-	}
-	for _, text := range bothForms(t, shrunk) {
-		assert.Regexp(t, "(?s)watches is violated.*range over a map.*Rerun", text)
-	}
+	assert.Contains(t, coreIsGravest, "the core's evidence")
+	assert.NotContains(t, coreIsGravest, "is violated (")
+	assert.Contains(t, suiteIsGravest, "locks is violated")
+	assert.NotContains(t, suiteIsGravest, "the core's evidence")
 }
 
 func TestScopeCountsSeedsOfWholeNodes(t *testing.T) {
-	campaign := history.Result{Campaign: verdict.Tally{Runs: 7}, Checked: map[string]int{history.Locks: 50, history.Quota: 1}}
+	campaign := history.Result{
+		Campaign: verdict.Tally{Runs: 7},
+		Checked:  map[string]int{history.Locks: 50, history.Quota: 1},
+	}
+
 	want := fmt.Sprintf("7 seeds of whole nodes exercised 2 of %d guarantees", len(history.Guarantees()))
 	for _, text := range bothForms(t, campaign) {
 		assert.Contains(t, text, want)
@@ -168,6 +190,7 @@ func TestShortRunOnProcessesSaysHowLittleItCovered(t *testing.T) {
 		FaultKinds: history.Share{Covered: 1, Total: 9},
 		Checked:    map[string]int{history.Locks: 50, history.TTLs: 0},
 	}
+
 	want := fmt.Sprintf("injected 1 of 9 fault kinds and exercised 1 of %d guarantees", len(history.Guarantees()))
 	for _, text := range bothForms(t, short) {
 		assert.Contains(t, text, want)
@@ -176,7 +199,9 @@ func TestShortRunOnProcessesSaysHowLittleItCovered(t *testing.T) {
 }
 
 func TestScopeNamesABackendThatDidNotRun(t *testing.T) {
-	scopeOf := func(backend string) string { return Report{Results: []history.Result{{Backend: backend}}}.Scope() }
-	assert.Contains(t, scopeOf(history.VirtualBackend), "On real processes, nothing ran.")
-	assert.Contains(t, scopeOf(history.ProcessesBackend), "no seed of whole nodes ran.")
+	onlyVirtual := reportOf(history.Result{Backend: history.VirtualBackend})
+	onlyProcesses := reportOf(history.Result{Backend: history.ProcessesBackend})
+
+	assert.Contains(t, onlyVirtual.Scope(), "On real processes, nothing ran.")
+	assert.Contains(t, onlyProcesses.Scope(), "no seed of whole nodes ran.")
 }

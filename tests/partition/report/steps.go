@@ -12,13 +12,22 @@ import (
 	"dbdb/tests/study/timeline"
 )
 
-// This file draws the steps before a violation in the lanes of make timeline.
+// This file draws what the nodes did before a violation, as a diagram of package timeline with a lane for each node.
+// A step is one event at a node, such as a rule of Raft that it has followed. A milestone is a step that is not
+// routine, such as a vote or a snapshot.
 
 // A run has many thousands of steps. These limits select the steps that a diagram shows.
 const (
 	stepsBeforeViolation = 40
-	stepsBeforeResponse  = 12 // for each of the contradicting operations
+	stepsBeforeResponse  = 12 // This applies to each operation in the violation's evidence.
 	maxMilestones        = 50
+)
+
+// The diagram shows an operation of the evidence as two steps, which belong to no node.
+const (
+	callStep   = "call"
+	returnStep = "return"
+	noNode     = 0
 )
 
 // routineRules are the rules that the nodes follow for every request.
@@ -27,46 +36,61 @@ var routineRules = []raft.Rule{
 	raft.RuleReadRound, raft.RuleReadConfirmed, raft.RuleReadAtOnce,
 }
 
-// DrawSteps draws the steps that lead to a violation, with the contradicting operations among them.
+// DrawSteps draws the steps that lead to a violation, with the operations of its evidence among them.
 func DrawSteps(nodes int, steps []timeline.Event, v history.Violation) string {
 	steps = slices.Clone(steps)
 	timeline.Locate(steps)
 	for k, step := range steps {
 		steps[k].Source = strings.TrimSpace(step.Source + " " + step.Function)
-		if step.Kind == "forwarded" { // With many writes in flight, the diagram could only guess the sender.
+		// A forwarded request would get an arrow from its sender. With many in flight, that would be a guess.
+		if step.Kind == "forwarded" {
 			steps[k].Kind = "request"
 		}
 	}
-	for _, o := range v.LastOps() {
-		if o.Call < o.Return {
-			steps = append(steps, timeline.Event{At: o.Call, Kind: "call", Text: "▶ " + o.Client + " begins its call"})
-		}
-		steps = append(steps, timeline.Event{At: o.Return, Kind: "return", Text: fmt.Sprintf("▶ %s: %.150s (%s)", o.Client, o.Text, o.Outcome)})
-	}
+	steps = append(steps, stepsOfClients(v.LastOps())...)
 	end := v.End()
 	steps = slices.DeleteFunc(steps, func(step timeline.Event) bool { return step.At > end })
 	slices.SortStableFunc(steps, func(a, b timeline.Event) int { return cmp.Compare(a.At, b.At) })
-	seconds := func(at time.Duration) string { return fmt.Sprintf("%.3f", at.Seconds())[:5] }
-	followers := slices.Repeat([]raft.State{raft.Follower}, nodes)
-	return timeline.Draw(followers, abridge(steps), seconds) + "\n" + timeline.Legend
+
+	const timeWidth = 5
+	formatTime := func(at time.Duration) string { return formatSeconds(at)[:timeWidth] }
+	initialStates := slices.Repeat([]raft.State{raft.Follower}, nodes)
+	return timeline.Draw(initialStates, abridge(steps), formatTime) + "\n" + timeline.Legend
 }
 
-// abridge hides most steps, and marks the gaps. Faults and the contradicting operations always stay.
+// stepsOfClients returns a step for each operation's response, and one for its call if the operation took any time.
+func stepsOfClients(ops []history.Op) (steps []timeline.Event) {
+	for _, op := range ops {
+		if op.Call < op.Return {
+			steps = append(steps, timeline.Event{At: op.Call, Kind: callStep, Text: "▶ " + op.Client + " begins its call"})
+		}
+		text := fmt.Sprintf("▶ %s: %.150s (%s)", op.Client, op.Text, op.Outcome)
+		steps = append(steps, timeline.Event{At: op.Return, Kind: returnStep, Text: text})
+	}
+	return steps
+}
+
+// abridge shows every step just before the violation, and just before each response of the evidence. Elsewhere, it
+// hides all but the faults, the clients' steps and the last milestones. A marker begins and ends each such gap.
+//
+// A hidden step stays in the list, because it may change the state that its node's lane shows.
 func abridge(steps []timeline.Event) (abridged []timeline.Event) {
 	milestones := history.LastOf(findMilestones(steps), maxMilestones)
+	// The loop goes back in time from the violation. It shows the next toShow steps, and is in a gap after that.
 	toShow := stepsBeforeViolation
 	for k, step := range slices.Backward(steps) {
-		if step.Kind == "return" {
+		if step.Kind == returnStep {
 			if toShow <= 0 {
 				abridged = append(abridged, timeline.Event{At: step.At, Text: "─── from here, only milestones ───"})
 			}
-			toShow = max(toShow, 1+stepsBeforeResponse)
+			toShow = max(toShow, 1+stepsBeforeResponse) // The response itself counts as one step.
 		}
 		if toShow == 0 {
 			abridged = append(abridged, timeline.Event{At: step.At, Text: "─── from here, every step ───"})
 		}
-		stays := step.Node == 0 || step.Kind == history.FaultStep || step.Kind == timeline.Crash || slices.Contains(milestones, k)
-		step.Hidden = toShow <= 0 && !stays
+		isFault := step.Kind == history.FaultStep || step.Kind == timeline.Crash
+		isAlwaysShown := isFault || step.Node == noNode || slices.Contains(milestones, k)
+		step.Hidden = toShow <= 0 && !isAlwaysShown
 		abridged = append(abridged, step)
 		toShow--
 	}
@@ -74,20 +98,21 @@ func abridge(steps []timeline.Event) (abridged []timeline.Event) {
 	return abridged
 }
 
-// findMilestones returns the positions of the steps that are not routine, such as votes and snapshots. If a node
+// findMilestones returns the indexes of the steps that are not routine, such as votes and snapshots. If a node
 // repeats such a step between two faults or elections, only the first counts.
-func findMilestones(steps []timeline.Event) (positions []int) {
+func findMilestones(steps []timeline.Event) (indexes []int) {
 	seen := map[string]bool{}
 	for k, step := range steps {
 		if step.Kind == history.FaultStep || step.Rule.Rule == raft.RuleWonElection {
 			clear(seen)
 		}
 		isRareRule := step.Kind == timeline.Transition && !slices.Contains(routineRules, step.Rule.Rule)
+		isMilestone := isRareRule || step.Kind == timeline.Notice
 		key := fmt.Sprint(step.Node, step.Peer, step.Source, step.Rule.Rule)
-		if (isRareRule || step.Kind == timeline.Notice) && !seen[key] {
+		if isMilestone && !seen[key] {
 			seen[key] = true
-			positions = append(positions, k)
+			indexes = append(indexes, k)
 		}
 	}
-	return positions
+	return indexes
 }

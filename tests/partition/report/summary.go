@@ -10,55 +10,71 @@ import (
 	"dbdb/tests/verdict"
 )
 
+// This file prints the summary with which make partition ends. The verdict is last, where the terminal leaves it in
+// view, and the evidence for it is directly above. tests/README.md has an example.
+
 // PrintSummary prints a table of the guarantees, the evidence of the gravest finding, and the verdict.
 func (r Report) PrintSummary(out io.Writer) {
-	printGuarantees(out, r.Results, r.HasEndedEarly())
+	r.printGuarantees(out)
 	for _, result := range r.Results {
 		printMissedLimits(out, result)
 	}
 	if evidence := r.CoreEvidence(); evidence != "" {
 		fmt.Fprintf(out, "\n%s", evidence)
 	}
-	shown, inCore := r.GravestFirst()[0], verdict.Gravest(r.Core...)
-	if found := shown.Finding(); found != nil && (inCore == nil || !inCore.Kind.IsGraverThan(found.Kind)) {
-		printFailure(out, shown)
+	gravest := r.GravestFirst()[0]
+	if found := gravest.Finding(); found != nil && !r.hasGraverInCore(found.Kind) {
+		printFailure(out, gravest)
 	}
 	fmt.Fprintf(out, "\n%s", r.Verdict())
 }
 
-func printGuarantees(out io.Writer, results []history.Result, onlyFailed bool) {
-	table := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
+// hasGraverInCore reports whether the earlier checks of package raft have found something graver than this kind.
+func (r Report) hasGraverInCore(kind verdict.Kind) bool {
+	found := verdict.Gravest(r.Core...)
+	return found != nil && found.Kind.IsGraverThan(kind)
+}
+
+// printGuarantees prints a row for each guarantee, and a column for each backend. If the suite has ended early, it
+// prints only the guarantees that failed, because the others were not checked in full.
+func (r Report) printGuarantees(out io.Writer) {
+	const columnGap = 3
+	table := tabwriter.NewWriter(out, 0, 0, columnGap, ' ', 0)
 	header := "guarantee"
-	for _, r := range results {
-		header += "\t" + r.Title()
+	for _, result := range r.Results {
+		header += "\t" + result.Title()
 	}
 	fmt.Fprintln(table, header)
-	for _, g := range results[0].Guarantees() {
+	guarantees := r.Results[0].Guarantees() // All results of a report have the same list.
+	for _, g := range guarantees {
 		row := g.Name
-		for _, r := range results {
-			row += "\t" + r.Verdict(g)
-			if r.Checked[g.Name] > 0 {
-				row += fmt.Sprintf(", %d checked", r.Checked[g.Name])
+		for _, result := range r.Results {
+			row += "\t" + result.Verdict(g)
+			if checks := result.Checked[g.Name]; checks > 0 {
+				row += fmt.Sprintf(", %d checked", checks)
 			}
 		}
-		if !onlyFailed || strings.Contains(row, history.Fail) {
+		hasFailed := strings.Contains(row, history.Fail)
+		if hasFailed || !r.HasEndedEarly() {
 			fmt.Fprintln(table, row)
 		}
 	}
-	_ = table.Flush()
+	_ = table.Flush() // As with the other prints, a failed write has nowhere to be reported.
 }
 
+// printMissedLimits lists the limits of dbdb that bursts of requests should have reached in so many seeds, but did not.
 func printMissedLimits(out io.Writer, r history.Result) {
 	if len(r.MissedLimits()) == 0 {
 		return
 	}
-	fmt.Fprintf(out, "\nFAIL: none of %d seeds reached these limits, so the bursts in nemesis/bursts.go no longer test them:\n", r.Campaign.Runs)
+	fmt.Fprintf(out, "\nFAIL: none of %d seeds reached these limits, so the bursts in nemesis/bursts.go no longer test them:\n",
+		r.Campaign.Runs)
 	for _, limit := range r.MissedLimits() {
 		fmt.Fprintln(out, "   ", limit)
 	}
 }
 
-// printFailure prints the first violation of a run, and the crash that followed it, if there was one.
+// printFailure prints a run's configuration, its gravest violation, any clues to the cause, and how to repeat the run.
 func printFailure(out io.Writer, r history.Result) {
 	v := r.Violations[0]
 	fmt.Fprintf(out, "\nWorld: %v\n%s\n", r.World, r.Circumstances())
@@ -69,9 +85,11 @@ func printFailure(out io.Writer, r history.Result) {
 		fmt.Fprintf(out, "The nodes, when the lack of progress was noticed:\n    %s\n", strings.Join(r.NodeStates, "\n    "))
 	}
 	for _, later := range r.Violations[1:] {
+		// The judge of another store shows all violations. For dbdb, only a crash is added, and the page has the rest.
+		isCrash := later.At == history.Never
 		if r.Program != "" {
 			printViolation(out, r, later)
-		} else if later.At == history.Never {
+		} else if isCrash {
 			fmt.Fprintf(out, "The run then ended with: %s\n%s", later.Summary, ShortStack(later.Stacks))
 		}
 	}
@@ -84,13 +102,14 @@ func printFailure(out io.Writer, r history.Result) {
 	fmt.Fprintf(out, "Rerun: %s\n", r.Rerun)
 }
 
+// printViolation prints a violation with the last operations of its evidence.
 func printViolation(out io.Writer, r history.Result, v history.Violation) {
 	fmt.Fprintf(out, "%s is violated (%s): %s\n", v.Guarantee, r.Name(), v.Summary)
 	if omitted := len(v.Ops) - history.MaxPrintedOps; omitted > 0 {
 		fmt.Fprintf(out, "   (the report has %d more operations)\n", omitted)
 	}
-	for _, o := range v.LastOps() {
-		fmt.Fprintln(out, o)
+	for _, op := range v.LastOps() {
+		fmt.Fprintln(out, op)
 	}
 	for _, sentence := range v.Faults {
 		fmt.Fprintln(out, sentence)
