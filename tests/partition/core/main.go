@@ -1,9 +1,10 @@
-// Command core runs the stages with which make partition checks the core, package raft. They come first because they
-// name a broken rule of Raft, where the whole system shows only a symptom.
+// Command core checks the core, package raft, at the beginning of make partition. Its checks come first because they
+// name a broken rule of Raft, where a test of whole nodes shows only a symptom.
 //
 //	go run ./tests/partition/core -from=1 bin/core.json
 //
-// After a wrong result or a hang, it prints the verdict and fails. Otherwise it saves the stages' tallies in the file,
+// Each check is a stage, and yields a tally: the number of its runs, and what they found. stages.go lists the stages.
+// After a wrong result or a hang, the command prints the verdict and fails. Otherwise it saves the tallies in the file,
 // and leaves the verdict to the partition suite, which may find something graver.
 package main
 
@@ -26,8 +27,9 @@ func main() {
 		fmt.Fprintln(os.Stderr, "usage, in the project's root: go run ./tests/partition/core [-from=SEED] [-own] FILE")
 		os.Exit(2)
 	}
+	talliesFile := flag.Arg(0)
 	fmt.Printf("Checking the core with FROM=%d\n", *from)
-	err := runAll(os.Stdout, stages(*from, *own), flag.Arg(0))
+	err := runAll(os.Stdout, stages(*from, *own), talliesFile)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
@@ -36,7 +38,7 @@ func main() {
 
 var errEndedEarly = errors.New("the remaining stages were skipped")
 
-// runAll runs the stages until one finds a wrong result, or hangs. If none does, it saves their tallies.
+// runAll runs the stages until one finds a wrong result, or hangs. If none does, it saves their tallies at path.
 func runAll(out io.Writer, stages []stage, path string) error {
 	var tallies []verdict.Tally
 	for _, s := range stages {
@@ -48,15 +50,16 @@ func runAll(out io.Writer, stages []stage, path string) error {
 		if err != nil {
 			return err
 		}
-		if tally.Runs == 0 {
+		if tally.Runs == 0 { // The stage has passed without submitting a tally, so there is nothing to show.
 			continue
 		}
 		fmt.Fprintln(out, tally)
+		// Only the gravest finding's evidence is shown, so no other finding is worth shrinking.
 		found := verdict.Gravest(tally)
-		isGravest := found != nil && (earlier == nil || found.Kind.IsGraverThan(earlier.Kind))
-		if isGravest && s.shrink != nil && found.Seed != 0 {
+		if isGraver(found, earlier) && s.shrink != nil && found.Seed != 0 {
 			fmt.Fprintf(out, "Shrinking seed %d.\n", found.Seed)
-			tally.Evidence, _ = s.shrink(found.Seed).run() // The test fails, which is how it shows the script.
+			// The command is a test that shows the shrunk script by failing, so its error is expected.
+			tally.Evidence, _ = s.shrink(found.Seed).run()
 		}
 		tallies = append(tallies, tally)
 		if tally.HasWrongResult() || tally.HasHung {
@@ -68,4 +71,12 @@ func runAll(out io.Writer, stages []stage, path string) error {
 		return err
 	}
 	return verdict.Save(path, tallies...)
+}
+
+// isGraver reports whether a finding is graver than an earlier finding. Either is nil if nothing was found.
+func isGraver(found, earlier *verdict.Finding) bool {
+	if found == nil {
+		return false
+	}
+	return earlier == nil || found.Kind.IsGraverThan(earlier.Kind)
 }

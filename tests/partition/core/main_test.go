@@ -13,14 +13,25 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// finds returns a stage that submits one finding, and fails.
-func finds(t *testing.T, kind verdict.Kind) stage {
-	path := filepath.Join(t.TempDir(), "tally.json")
-	require.NoError(t, verdict.Save(path, verdict.Tally{Runs: 1, Findings: []verdict.Finding{{Kind: kind, Seed: 1}}}))
-	return stage{command: command(fmt.Sprintf(`cp %q "$%s"; echo evidence of %v; false`, path, verdict.FileVariable, kind))}
+// These tests run made-up stages, which are short shell commands, and check the verdict that their outcomes lead to.
+// The shell command false stands for a failing go test.
+
+// noFile is the path for the tallies in a test that ends before it saves them.
+const noFile = ""
+
+// stageThatFinds returns a stage that submits a tally with one finding, prints its evidence, and fails.
+func stageThatFinds(t *testing.T, kind verdict.Kind) stage {
+	prepared := filepath.Join(t.TempDir(), "tally.json")
+	tally := verdict.Tally{Runs: 1, Findings: []verdict.Finding{{Kind: kind, Seed: 1}}}
+	require.NoError(t, verdict.Save(prepared, tally))
+	script := fmt.Sprintf(`cp %q "$%s"; echo evidence of %v; false`, prepared, verdict.FileVariable, kind)
+	return stage{command: command(script)}
 }
 
-// savedBy returns the tallies that the stages leave for the suite.
+// stageThatFails returns a stage that prints a line and fails, without submitting a tally.
+func stageThatFails(line string) stage { return stage{command: command("echo " + line + "; false")} }
+
+// savedBy runs the stages, and returns the tallies that they leave for the partition suite.
 func savedBy(t *testing.T, stages ...stage) []verdict.Tally {
 	path := filepath.Join(t.TempDir(), "bin", "core.json")
 	require.NoError(t, runAll(io.Discard, stages, path))
@@ -30,38 +41,53 @@ func savedBy(t *testing.T, stages ...stage) []verdict.Tally {
 }
 
 func TestMildFindingsAreLeftToTheSuite(t *testing.T) {
-	tallies := savedBy(t, finds(t, verdict.Slower), finds(t, verdict.NoProgress), finds(t, verdict.Different))
+	tallies := savedBy(t,
+		stageThatFinds(t, verdict.Slower),
+		stageThatFinds(t, verdict.NoProgress),
+		stageThatFinds(t, verdict.Different),
+	)
+
 	assert.Len(t, tallies, 3)
-	assert.Equal(t, "evidence of no progress\n", verdict.Evidence(tallies...))
+	assert.Equal(t, "evidence of no progress\n", verdict.Evidence(tallies...), "the gravest finding is shown")
 }
 
 func TestWrongResultEndsTheRunWithItsShrunkEvidence(t *testing.T) {
-	wrong := finds(t, verdict.WrongResult)
+	wrong := stageThatFinds(t, verdict.WrongResult)
 	wrong.shrink = func(uint64) command { return "echo a short script" }
+	stages := []stage{stageThatFinds(t, verdict.NoProgress), wrong, stageThatFails("this stage must not run")}
 	var out strings.Builder
-	err := runAll(&out, []stage{finds(t, verdict.NoProgress), wrong, {command: "false"}}, "")
+
+	err := runAll(&out, stages, noFile)
+
 	assert.ErrorIs(t, err, errEndedEarly)
 	assert.Regexp(t, "(?s)a short script.*Verdict: wrong result", out.String())
 }
 
 func TestCodeThatDoesNotCompileGetsNoVerdict(t *testing.T) {
-	err := runAll(io.Discard, []stage{{command: "echo syntax error; false"}}, "")
+	err := runAll(io.Discard, []stage{stageThatFails("syntax error")}, noFile)
+
 	assert.ErrorContains(t, err, "syntax error\n\nThere is no verdict")
 }
 
 func TestOrdinaryTestThatFailsIsADifference(t *testing.T) {
 	tallies := savedBy(t, stage{command: "false", isOrdinaryTests: true})
+
 	assert.Equal(t, verdict.Different, verdict.Gravest(tallies...).Kind)
 }
 
 func TestStageThatCrashesHasAKind(t *testing.T) {
-	for crash, want := range map[command]verdict.Kind{
+	kindOfCrash := map[string]verdict.Kind{
 		"fatal error: stack overflow":          verdict.WrongResult,
 		"panic: wrong result: Election Safety": verdict.WrongResult,
 		"panic: no progress: Recovery in time": verdict.NoProgress,
-	} {
+	}
+	for crash, want := range kindOfCrash {
 		for _, isOrdinary := range []bool{false, true} {
-			tally, err := stage{command: "echo " + crash + "; false", isOrdinaryTests: isOrdinary}.run()
+			s := stageThatFails(crash)
+			s.isOrdinaryTests = isOrdinary
+
+			tally, err := s.run()
+
 			require.NoError(t, err)
 			assert.Equal(t, want, verdict.Gravest(tally).Kind, crash)
 		}
@@ -69,8 +95,11 @@ func TestStageThatCrashesHasAKind(t *testing.T) {
 }
 
 func TestStageThatHangsEndsTheRunWithoutProgress(t *testing.T) {
+	stages := []stage{stageThatFails("panic: test timed out after 10m0s"), stageThatFails("this stage must not run")}
 	var out strings.Builder
-	err := runAll(&out, []stage{{command: "echo panic: test timed out after 10m0s; false"}, {command: "false"}}, "")
+
+	err := runAll(&out, stages, noFile)
+
 	assert.ErrorIs(t, err, errEndedEarly)
 	assert.Regexp(t, "(?s)test timed out.*Verdict: no progress.*hung for minutes", out.String())
 }

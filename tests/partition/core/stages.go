@@ -12,35 +12,46 @@ import (
 	"dbdb/tests/verdict"
 )
 
-// stage is a command that submits a tally.
+// This file lists the stages that check package raft, and turns the outcome of each into a tally of runs and findings.
+
+// stage is a shell command that checks the core. The command submits its tally by writing it to the file that the
+// environment variable verdict.FileVariable names.
 type stage struct {
 	command command
-	// shrink returns the command that shrinks a seed. It is nil if the stage's own output is short enough.
+	// shrink returns a command that reduces a failing seed to a short script. It is nil if the stage's own output is
+	// short enough.
 	shrink func(seed uint64) command
-	// isOrdinaryTests is set if the command need not submit a tally. Its tests expect particular steps, as
-	// transcripts do, so a failure without a tally or a crash counts as a difference.
+	// isOrdinaryTests is set for plain Go tests, which submit no tally. They expect particular steps of Raft, so their
+	// failure shows only that the behavior is different, unless they crash.
 	isOrdinaryTests bool
 }
 
-// stages returns the checks of the core. Those that explain a failure best come first.
-func stages(from uint64, own bool) []stage {
-	schedules := stage{command: goTest("./tests/sim/play -run TestSchedules -from=%d -seeds=1000", from)}
+// stages returns the checks of the core, beginning with the checks that explain a failure best. Random checks begin
+// at firstSeed. hasOwnCode says that a student has replaced a function of the core, as an exercise of the course.
+func stages(firstSeed uint64, hasOwnCode bool) []stage {
+	// A schedule is a random script for a small cluster.
+	schedules := stage{command: goTest("./tests/sim/play -run TestSchedules -from=%d -seeds=1000", firstSeed)}
 	simulation := stage{
-		command: goTest("./tests/sim -run 'TestSim$' -from=%d -seeds=800 -failures=0", from),
+		command: goTest("./tests/sim -run 'TestSim$' -from=%d -seeds=800 -failures=0", firstSeed),
 		shrink: func(seed uint64) command {
 			return goTest("./tests/sim/play -run TestRecordings -from=%d -seeds=1", seed)
 		},
 	}
-	// A correct solution of the course may differ from the transcripts.
-	transcripts := stage{command: goTest("./tests/scripts -run TestScripts -compare=%t", !own)}
-	otherTests := func(packages string) stage {
-		return stage{command: goTest("-short -skip 'TestSchedules|TestSim$|TestScripts' %s", packages), isOrdinaryTests: true}
-	}
-	if own {
+	// A student's correct solution may take other steps than the transcripts record, so its output is not compared.
+	transcripts := stage{command: goTest("./tests/scripts -run TestScripts -compare=%t", !hasOwnCode)}
+	if hasOwnCode {
 		course := stage{command: "go run ./tests/study/learn -check"}
 		return []stage{course, schedules, simulation, transcripts, otherTests("./tests/sim")}
 	}
 	return []stage{schedules, simulation, transcripts, otherTests("./tests/scripts ./tests/sim/play ./tests/sim")}
+}
+
+// otherTests returns a stage for the tests of these packages that no other stage runs.
+func otherTests(packages string) stage {
+	return stage{
+		command:         goTest("-short -skip 'TestSchedules|TestSim$|TestScripts' %s", packages),
+		isOrdinaryTests: true,
+	}
 }
 
 // run returns the stage's tally. It returns an error if the stage fails without a finding, as when the code does not
@@ -53,16 +64,21 @@ func (s stage) run() (verdict.Tally, error) {
 	defer os.RemoveAll(dir)
 	path := filepath.Join(dir, "tally.json")
 	output, failure := s.command.run(verdict.FileVariable + "=" + path)
+
+	// The file is missing after a crash, and after ordinary tests. The tally then begins empty.
 	var tally verdict.Tally
-	if submitted, err := verdict.Load(path); err == nil {
+	submitted, err := verdict.Load(path)
+	if err == nil {
 		tally = submitted[0]
 	}
-	if crash := crashLine.FindString(output); failure != nil && crash != "" {
+	crash := crashLine.FindString(output)
+	if failure != nil && crash != "" {
 		s.countCrash(&tally, crash)
 	}
 	if failure != nil && len(tally.Findings) == 0 {
 		if !s.isOrdinaryTests {
-			return tally, fmt.Errorf("%s\nThere is no verdict, because this command failed: %s: %w", output, s.command, failure)
+			return tally, fmt.Errorf("%s\nThere is no verdict, because this command failed: %s: %w",
+				output, s.command, failure)
 		}
 		tally.Unit = "other tests of the core"
 		tally.Add(&verdict.Finding{Kind: verdict.Different, Summary: "a test expects other steps", Rerun: string(s.command)})
@@ -78,7 +94,8 @@ var crashLine = regexp.MustCompile(`(?m)^(panic|fatal error): .*`)
 func (s stage) countCrash(tally *verdict.Tally, crash string) {
 	tally.Unit = cmp.Or(tally.Unit, "tests of the core")
 	tally.HasHung = strings.HasPrefix(crash, "panic: test timed out")
-	// An ordinary test does not recover a failed check of the simulator, whose panic begins with its kind.
+	// When a check of the simulator fails, it panics with a message that begins with the kind of finding. In an
+	// ordinary test, nothing recovers that panic.
 	violatesLiveness := strings.HasPrefix(crash, "panic: "+verdict.NoProgress.String())
 	kind := verdict.WrongResult
 	if tally.HasHung || violatesLiveness {
@@ -90,7 +107,8 @@ func (s stage) countCrash(tally *verdict.Tally, crash string) {
 // command is a line for the shell, so that the user can paste it.
 type command string
 
-// goTest bypasses Go's cache of results, because a cached test submits no tally.
+// goTest returns a go test command with the formatted arguments. It bypasses Go's cache of results, because a cached
+// test submits no tally.
 func goTest(format string, args ...any) command {
 	return command("go test -count=1 " + fmt.Sprintf(format, args...))
 }
@@ -98,7 +116,7 @@ func goTest(format string, args ...any) command {
 // noEvidence matches the lines that say only what has passed or failed, which the final verdict says too.
 var noEvidence = regexp.MustCompile(`(?m)^(✓|ok\s|FAIL$|\d+ seeds, |.*Verdict: ).*\n`)
 
-// run adds the variables to the environment, and returns the command's output.
+// run runs the command with further environment variables. It returns the output without the lines of noEvidence.
 func (c command) run(variables ...string) (output string, err error) {
 	shell := exec.Command("sh", "-c", string(c))
 	shell.Env = append(shell.Environ(), variables...)

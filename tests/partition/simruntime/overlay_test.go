@@ -11,17 +11,22 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// These tests check how edits are applied, and to which toolchain. The parent package tests the resulting runtime.
+
 func TestOnlyASupportedReleaseIsUsed(t *testing.T) {
 	assert.NoError(t, checkGo("go1.26.8"))
 	assert.NoError(t, checkGo("go1.27.0"))
 	assert.ErrorContains(t, checkGo("go1.28.0"), "it needs go1.26 or go1.27, and this is go1.28.0")
 }
 
+// An overlay cannot name files in the module cache, so a downloaded toolchain gets a link. After an upgrade, the link
+// must point to the new toolchain.
 func TestLinkFollowsTheDownloadedToolchain(t *testing.T) {
 	const moduleCache = "/go/pkg/mod"
 	dir := t.TempDir()
 	for _, downloaded := range []string{moduleCache + "/go1.26.0", moduleCache + "/go1.27.0"} {
 		link, err := outsideModuleCache(downloaded, moduleCache, dir)
+
 		require.NoError(t, err)
 		assert.Equal(t, dir, filepath.Dir(link))
 		target, err := os.Readlink(link)
@@ -31,18 +36,27 @@ func TestLinkFollowsTheDownloadedToolchain(t *testing.T) {
 }
 
 func TestEditChangesACopyAndRejectsMissingText(t *testing.T) {
-	src := t.TempDir()
-	file := filepath.Join(src, "a.go")
+	root := t.TempDir()
+	file := filepath.Join(root, "a.go")
 	require.NoError(t, os.WriteFile(file, []byte("old old"), 0o600))
-	texts := map[string]string{}
-	require.NoError(t, edit{"*.go", "old", "new"}.apply(src, texts))
-	assert.Equal(t, map[string]string{file: "new new"}, texts)
-	original, err := os.ReadFile(file)
+	e := edit{files: "*.go", old: "old", new: "new"}
+	texts := sources{}
+
+	err := e.apply(root, texts)
+
 	require.NoError(t, err)
-	assert.Equal(t, "old old", string(original))
-	assert.ErrorContains(t, edit{"*.go", "old", "new"}.apply(src, texts), `no "old"`)
+	assert.Equal(t, sources{file: "new new"}, texts)
+	onDisk, err := os.ReadFile(file)
+	require.NoError(t, err)
+	assert.Equal(t, "old old", string(onDisk))
+
+	// A second application sees the edited copy, which has no old text left.
+	err = e.apply(root, texts)
+
+	assert.ErrorContains(t, err, `no "old"`)
 }
 
+// Stack traces and debuggers show the installed files, so an edit must not move any line.
 func TestEditsKeepLineNumbers(t *testing.T) {
 	edits := slices.Concat(commonEdits, sizeEdits)
 	for _, more := range releaseEdits {
@@ -53,9 +67,12 @@ func TestEditsKeepLineNumbers(t *testing.T) {
 	}
 }
 
-// Otherwise make partition would shrink no size.
+// If a change to dbdb breaks one of these edits, make partition only warns, and stops testing the small sizes.
 func TestSizeEditsApplyToShippedCode(t *testing.T) {
+	const projectRoot = "../../.."
 	for _, e := range sizeEdits {
-		assert.NoError(t, e.apply("../../..", map[string]string{}), "Update sizes.go.")
+		err := e.apply(projectRoot, sources{})
+
+		assert.NoError(t, err, "Update sizes.go.")
 	}
 }

@@ -5,11 +5,11 @@ import "path/filepath"
 // This file lets a seed shrink some of dbdb's own sizes. A seed's store has only a few hundred keys. With the real
 // sizes, its tree would hardly ever merge two nodes, and its snapshot would fit into one chunk.
 //
-// The edits rename each constant, and the added files declare a variable in its place. Shipped code thus needs no
-// setting that only a test would use.
+// The sizes are constants, so the overlay turns them into variables. dbdb itself thus needs no setting that only a
+// test would use.
 
-// addSizes adds the edited and the new files to texts.
-func addSizes(root string, texts map[string]string) error {
+// addSizes adds the edited and the new files to texts. root is the project's root.
+func addSizes(root string, texts sources) error {
 	for file, text := range sizeFiles {
 		texts[filepath.Join(root, file)] = text
 	}
@@ -21,18 +21,32 @@ func addSizes(root string, texts map[string]string) error {
 	return nil
 }
 
+// sizeEdits make dbdb use the variables of sizeFiles. Most edits rename a constant, so that a variable can take its
+// name. The others put a variable into one expression. Each edit lists the file, the old text and the new text.
 var sizeEdits = []edit{
+	// A node of the store's B-tree has between minItems and maxItems keys.
 	{"kvstore/tree.go", "minItems = ", "usualMinItems = "},
 	{"kvstore/tree.go", "maxItems = 2*minItems", "usualMaxItems = 2*usualMinItems"},
+
+	// The store buffers its latest changes, and a new leader takes over the TTLs in portions.
 	{"kvstore/changes.go", "maxBufferedCommands = ", "usualBufferedCommands = "},
 	{"kvstore/expiry.go", "maxInheritedPerTick = ", "usualInheritedPerTick = "},
+
+	// Raft applies and sends entries in batches.
 	{"raft/raft.go", "maxApplyBytes = ", "usualApplyBytes = "},
 	{"raft/settings.go", "cmp.Or(c.MaxBatchBytes, ", "cmp.Or(c.MaxBatchBytes, smallBatchLimit, "},
+
+	// A snapshot is sent in chunks, synced at intervals, and stored in blocks.
 	{"raft/wal/snapshots.go", "raft.MaxChunkBytes, ", "chunkBytes, "},
 	{"raft/wal/snapshotfile.go", "snapshotSyncBytes = ", "usualSnapshotSyncBytes = "},
 	{"raft/wal/snapshotfile.go", "blockHeaderBytes+maxBlockBytes", "blockHeaderBytes+blockBytes"},
 }
 
+// sizeFiles are the files that the overlay adds, by path. In each of dbdb's packages, the variables begin with the
+// usual sizes, and ShrinkStructures sets the small sizes. The first file hands all three functions to the suite.
+//
+// messageBytes is the size of a batch of entries and of a snapshot chunk, or 0 for their usual sizes. It depends on
+// the delay of the simulated network: see tests/partition/cluster/sizes.go.
 var sizeFiles = map[string]string{
 	"tests/partition/simsizes.go": `package partition
 

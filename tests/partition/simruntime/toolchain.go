@@ -1,0 +1,72 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// This file finds the Go toolchain whose files the overlay replaces, checks that the edits support it, and runs it.
+
+// findGo returns the release and the root folder of the toolchain that the go command uses. It also creates dir, which
+// may get a link to that toolchain.
+func findGo(dir string) (release, goroot string, err error) {
+	settings, err := runGo(nil, "env", "GOVERSION", "GOROOT", "GOMODCACHE")
+	if err != nil {
+		return "", "", err
+	}
+	lines := strings.Split(settings, "\n")
+	version, goroot, moduleCache := lines[0], lines[1], lines[2]
+	if err := checkGo(version); err != nil {
+		return "", "", err
+	}
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return "", "", err
+	}
+	goroot, err = outsideModuleCache(goroot, moduleCache, dir)
+	return releaseOf(version), goroot, err
+}
+
+// releaseOf returns "go1.26" for "go1.26.8".
+func releaseOf(version string) string { return regexp.MustCompile(`^go\d+\.\d+`).FindString(version) }
+
+// checkGo returns an error unless edits.go has the edits for this version's release.
+func checkGo(version string) error {
+	if releaseEdits[releaseOf(version)] == nil {
+		supportedGo := strings.Join(slices.Sorted(maps.Keys(releaseEdits)), " or ")
+		return fmt.Errorf("it needs %s, and this is %s", supportedGo, version)
+	}
+	return nil
+}
+
+// outsideModuleCache returns a path to goroot that an overlay may name. The go command keeps a downloaded toolchain
+// in the module cache, and rejects an overlay for any path there, so such a toolchain gets a symbolic link in dir.
+func outsideModuleCache(goroot, moduleCache, dir string) (string, error) {
+	if !strings.HasPrefix(goroot, filepath.Clean(moduleCache)+string(filepath.Separator)) {
+		return goroot, nil
+	}
+	link := filepath.Join(dir, "_goroot") // The underscore hides the link from the pattern "./...".
+	if err := os.RemoveAll(link); err != nil {
+		return "", err
+	}
+	return link, os.Symlink(goroot, link)
+}
+
+// runGo runs the go command with further environment variables, and returns its output.
+func runGo(env []string, args ...string) (string, error) {
+	var stderr bytes.Buffer
+	cmd := exec.Command("go", args...)
+	cmd.Env = append(cmd.Environ(), env...)
+	cmd.Stderr = &stderr
+	output, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("go %s: %w\n%s", args[0], err, &stderr)
+	}
+	return string(output), nil
+}
