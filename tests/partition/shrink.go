@@ -21,8 +21,8 @@ const timingsPerTry = 2
 
 // shrinker searches for a smaller run that fails in the same way.
 type shrinker struct {
-	run  func(variant) trial // It runs the seed with only some parts.
-	best trial               // This is the smallest failing run so far.
+	run  func(variant) trial // run runs the seed with only some parts.
+	best trial               // best is the smallest failing run so far.
 
 	// suspect is the line whose interrupt the failure seems to need, or nil. race.go searches for it.
 	suspect *history.Site

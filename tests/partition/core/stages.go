@@ -81,7 +81,11 @@ func (s stage) run() (verdict.Tally, error) {
 				output, s.command, failure)
 		}
 		tally.Unit = "other tests of the core"
-		tally.Add(&verdict.Finding{Kind: verdict.Different, Summary: "a test expects other steps", Rerun: string(s.command)})
+		tally.Add(&verdict.Finding{
+			Kind:    verdict.Different,
+			Summary: "a test expects other steps",
+			Rerun:   string(s.command),
+		})
 	}
 	tally.Evidence = output
 	return tally, nil

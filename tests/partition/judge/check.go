@@ -81,7 +81,8 @@ func (j *judge) checkKey(key string, ops []operation) {
 	case porcupine.Ok:
 		j.result.Checked[guarantee] += len(ops)
 	case porcupine.Unknown:
-		summary := fmt.Sprintf("the check of %s has timed out after %v, so there is no verdict on its reads", key, checkLimit)
+		summary := fmt.Sprintf("the check of %s has timed out after %v, so there is no verdict on its reads",
+			key, checkLimit)
 		j.violate(verdict.NoProgress, history.Progress, summary)
 	case porcupine.Illegal:
 		j.violate(verdict.WrongResult, guarantee, fmt.Sprintf(problem, key), shrink(ops)...)

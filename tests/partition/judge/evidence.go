@@ -18,7 +18,7 @@ import (
 // These limits keep the report small enough to open.
 const (
 	contextLines  = 750  // The report has this many lines before and after each time of interest.
-	maxStackLines = 3000 // It has this many lines of each node's stacks.
+	maxStackLines = 3000 // The report has this many lines of each node's stacks.
 )
 
 // addEvidence adds the faults and the output that surround a violation.

@@ -49,16 +49,16 @@ type judge struct {
 	program, dir string
 	begin        time.Time
 	nodes        [Nodes]node
-	keySuffix    string // It makes the keys fresh, because a store may have kept the data of an earlier run.
+	keySuffix    string // keySuffix makes the keys fresh, because a store may have kept the data of an earlier run.
 	output       output
-	isQuitting   atomic.Bool // It is set once the judge sends SIGQUIT, so the nodes may exit.
+	isQuitting   atomic.Bool // isQuitting is set once the judge sends SIGQUIT, so the nodes may exit.
 	stacks       string      // The nodes have printed this after SIGQUIT.
 
 	// ctx ends with the first violation or refusal. The remaining steps of Run then return without waiting.
 	ctx    context.Context
 	cancel context.CancelFunc
 
-	mu     sync.Mutex // It guards the fields below against the clients and the goroutines that wait for processes.
+	mu     sync.Mutex // mu guards the fields below against the clients and the goroutines that wait for processes.
 	ops    []operation
 	result history.Result
 }

@@ -16,8 +16,8 @@ import (
 // judgment is what the judge has said about a program.
 type judgment struct {
 	hasPassed bool
-	output    string // This text was on the terminal.
-	report    string // This is the HTML page.
+	output    string // The judge has printed this text on the terminal.
+	report    string // The judge has written this HTML page.
 }
 
 // buildJudge builds what make partition BIN=PROGRAM runs, and returns a function that runs it.

@@ -23,9 +23,9 @@ import (
 
 // node is the state of one of the program's three nodes, which outlasts its restarts.
 type node struct {
-	pid         int           // It is 0 while the node is down.
-	exited      chan struct{} // It is closed when the current process has ended.
-	hasListened atomic.Bool   // It is set once any process of the node has opened its HTTP port.
+	pid         int           // pid is 0 while the node is down.
+	exited      chan struct{} // exited is closed when the current process has ended.
+	hasListened atomic.Bool   // hasListened is set once any process of the node has opened its HTTP port.
 	// killEdges rises at the beginning and at the end of each kill. A client that reads it before and after a request
 	// can therefore tell whether a kill has overlapped the request.
 	killEdges atomic.Int64
@@ -49,7 +49,8 @@ func (j *judge) startWithout(nodes, absent []int) {
 	if len(absent) > 0 {
 		listenAlone := j.poll(listenLimit, func() bool { return j.allListen(nodes) })
 		if !listenAlone && j.ctx.Err() == nil {
-			j.note(fmt.Sprintf("A node did not listen without %s, so the judge started all nodes.", history.NodeName(absent[0])))
+			peer := history.NodeName(absent[0])
+			j.note(fmt.Sprintf("A node did not listen without %s, so the judge started all nodes.", peer))
 			j.launch(absent...)
 			nodes = allNodes
 		}
@@ -111,8 +112,9 @@ func (j *judge) launch(nodes ...int) {
 // A restart has the same command line and working directory.
 func (j *judge) startProcess(n int) error {
 	node, name := &j.nodes[n], history.NodeName(n)
-	flags := []string{"--join", j.network.Addr(0)}
-	if n == 0 {
+	const firstNode = 0
+	flags := []string{"--join", j.network.Addr(firstNode)}
+	if n == firstNode {
 		flags = []string{"--bootstrap"}
 	}
 	cmd := cluster.NodeCommand(n, j.program, flags...)
@@ -171,8 +173,8 @@ func adviceOnStarting(program string) string {
 	case isText && bytes.HasSuffix(firstLine, []byte("\r")):
 		return "The script has Windows line ends (CRLF). Save it with LF"
 	case bytes.HasPrefix(firstLine, []byte("#!")):
-		return fmt.Sprintf("If a file was not found: the interpreter of %q must exist, and other files need absolute paths",
-			firstLine)
+		return fmt.Sprintf("If a file was not found: the interpreter of %q must exist, "+
+			"and other files need absolute paths", firstLine)
 	case isText:
 		return "A script must begin with its interpreter, as in #!/bin/sh"
 	}

@@ -56,7 +56,7 @@ type sourceSecond struct {
 // keptLines has the lines of one sourceSecond that fit into its allowance.
 type keptLines struct {
 	lines   []outputLine
-	bytes   int // This is the sum of the lines' sizes.
+	bytes   int // bytes is the sum of the lines' sizes.
 	dropped int // This many older lines did not fit.
 }
 
@@ -114,7 +114,7 @@ func (o *output) since(from time.Duration, node string) (lines []string) {
 type stream struct {
 	judge *judge
 	name  string
-	line  []byte // This is the unfinished line.
+	line  []byte // line is the unfinished line.
 }
 
 func (s *stream) Write(text []byte) (int, error) {

@@ -20,7 +20,7 @@ type operation struct {
 	node    int
 	isWrite bool
 	key     string
-	value   string // This is the value that was written or read.
+	value   string // value is the value that was written or read.
 }
 
 // noValue is the value of a missing key. A deletion is a write of noValue.
@@ -97,7 +97,7 @@ func parseValue(body []byte) (value string, ok bool) {
 
 // response is what a client has received.
 type response struct {
-	status      int // It is 0 unless a whole response has arrived.
+	status      int // status is 0 unless a whole response has arrived.
 	body        []byte
 	description string // The report shows this text if the operation did not succeed.
 }

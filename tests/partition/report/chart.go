@@ -54,7 +54,8 @@ func drawChart(r history.Result) template.HTML {
 	c.drawRequests(requestsTop)
 	c.drawTimeAxis(bottom)
 	for _, v := range r.Violations {
-		c.printf(`<path class="violation" d="M%.1f %.1fV%.1f"><title>%s</title></path>`, c.x(v.At), gap/2, bottom, v.Guarantee)
+		c.printf(`<path class="violation" d="M%.1f %.1fV%.1f"><title>%s</title></path>`,
+			c.x(v.At), gap/2, bottom, v.Guarantee)
 	}
 	c.printf(`</svg>`)
 	return template.HTML(c.svg.String())
@@ -125,7 +126,8 @@ func (c *chart) drawLatency(top float64) {
 			continue
 		}
 		// Some requests of this bucket had a promised latency. Draw the slowest relative to its bound, and that bound.
-		c.printf(`<rect class="bound" x="%.1f" y="%.1f" width="%.1f" height="2"/>`, x-bucketWidth/2, y(b.Bound)-1, bucketWidth)
+		c.printf(`<rect class="bound" x="%.1f" y="%.1f" width="%.1f" height="2"/>`,
+			x-bucketWidth/2, y(b.Bound)-1, bucketWidth)
 		class := "timed"
 		if b.Timed > b.Bound {
 			class = "late"

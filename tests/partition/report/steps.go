@@ -62,7 +62,8 @@ func DrawSteps(nodes int, steps []timeline.Event, v history.Violation) string {
 func stepsOfClients(ops []history.Op) (steps []timeline.Event) {
 	for _, op := range ops {
 		if op.Call < op.Return {
-			steps = append(steps, timeline.Event{At: op.Call, Kind: callStep, Text: "▶ " + op.Client + " begins its call"})
+			text := "▶ " + op.Client + " begins its call"
+			steps = append(steps, timeline.Event{At: op.Call, Kind: callStep, Text: text})
 		}
 		text := fmt.Sprintf("▶ %s: %.150s (%s)", op.Client, op.Text, op.Outcome)
 		steps = append(steps, timeline.Event{At: op.Return, Kind: returnStep, Text: text})
@@ -70,8 +71,14 @@ func stepsOfClients(ops []history.Op) (steps []timeline.Event) {
 	return steps
 }
 
+// These markers enclose a gap, in which most steps are hidden.
+const (
+	gapBegins = "─── from here, only milestones ───"
+	gapEnds   = "─── from here, every step ───"
+)
+
 // abridge shows every step just before the violation, and just before each response of the evidence. Elsewhere, it
-// hides all but the faults, the clients' steps and the last milestones. A marker begins and ends each such gap.
+// hides all but the faults, the clients' steps and the last milestones.
 //
 // A hidden step stays in the list, because it may change the state that its node's lane shows.
 func abridge(steps []timeline.Event) (abridged []timeline.Event) {
@@ -81,12 +88,12 @@ func abridge(steps []timeline.Event) (abridged []timeline.Event) {
 	for k, step := range slices.Backward(steps) {
 		if step.Kind == returnStep {
 			if toShow <= 0 {
-				abridged = append(abridged, timeline.Event{At: step.At, Text: "─── from here, only milestones ───"})
+				abridged = append(abridged, timeline.Event{At: step.At, Text: gapBegins})
 			}
 			toShow = max(toShow, 1+stepsBeforeResponse) // The response itself counts as one step.
 		}
 		if toShow == 0 {
-			abridged = append(abridged, timeline.Event{At: step.At, Text: "─── from here, every step ───"})
+			abridged = append(abridged, timeline.Event{At: step.At, Text: gapEnds})
 		}
 		isFault := step.Kind == history.FaultStep || step.Kind == timeline.Crash
 		isAlwaysShown := isFault || step.Node == noNode || slices.Contains(milestones, k)

@@ -18,10 +18,12 @@ const nodes = 3
 
 // node1 wins an election. node2 then takes 200 routine steps, and a read violates a guarantee in the middle of them.
 func TestStepsEndAtTheViolationAndKeepEarlierMilestones(t *testing.T) {
-	election := timeline.Event{Node: 1, Kind: timeline.Transition, Text: "wins", Rule: raft.Event{Rule: raft.RuleWonElection}}
+	won := raft.Event{Rule: raft.RuleWonElection}
+	election := timeline.Event{Node: 1, Kind: timeline.Transition, Text: "wins", Rule: won}
 	steps := []timeline.Event{election}
 	for k := range 200 {
-		steps = append(steps, timeline.Event{At: time.Duration(k), Node: 2, Kind: "sync", Text: fmt.Sprintf("syncs %d.", k)})
+		routine := timeline.Event{At: time.Duration(k), Node: 2, Kind: "sync", Text: fmt.Sprintf("syncs %d.", k)}
+		steps = append(steps, routine)
 	}
 	read := history.Op{Text: "get x", Call: 99, Return: 100}
 

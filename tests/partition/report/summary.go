@@ -67,8 +67,8 @@ func printMissedLimits(out io.Writer, r history.Result) {
 	if len(r.MissedLimits()) == 0 {
 		return
 	}
-	fmt.Fprintf(out, "\nFAIL: none of %d seeds reached these limits, so the bursts in nemesis/bursts.go no longer test them:\n",
-		r.Campaign.Runs)
+	fmt.Fprintf(out, "\nFAIL: none of %d seeds reached these limits, "+
+		"so the bursts in nemesis/bursts.go no longer test them:\n", r.Campaign.Runs)
 	for _, limit := range r.MissedLimits() {
 		fmt.Fprintln(out, "   ", limit)
 	}
@@ -82,7 +82,8 @@ func printFailure(out io.Writer, r history.Result) {
 	printViolation(out, r, v)
 	fmt.Fprint(out, ShortStack(v.Stacks))
 	if len(r.NodeStates) > 0 {
-		fmt.Fprintf(out, "The nodes, when the lack of progress was noticed:\n    %s\n", strings.Join(r.NodeStates, "\n    "))
+		states := strings.Join(r.NodeStates, "\n    ")
+		fmt.Fprintf(out, "The nodes, when the lack of progress was noticed:\n    %s\n", states)
 	}
 	for _, later := range r.Violations[1:] {
 		// The judge of another store shows all violations. For dbdb, only a crash is added, and the page has the rest.

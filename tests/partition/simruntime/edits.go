@@ -36,8 +36,9 @@ var commonEdits = []edit{
 	{"runtime/rand.go", "func maps_rand() uint64 {", "func maps_rand() uint64 { if !simulating() { return 1 };"},
 	{"hash/maphash/maphash*.go", "runtime_rand runtime.rand", "runtime_rand runtime.simHashSeed"},
 
-	// Real time does not influence the scheduler: it neither preempts a goroutine, nor favors the global queue
-	// after a number of switches, nor hands a mutex to a waiter that has starved.
+	// Real time must not influence the scheduler. So the scheduler never preempts a goroutine, and does not favor the
+	// global queue after a number of switches. The seed decides which goroutine runs next, all runnable goroutines share
+	// one queue, and a mutex measures in virtual time whether a waiter has starved.
 	{"runtime/proc.go", "func retake(now int64) uint32 {",
 		"func retake(now int64) uint32 { if simSeed != 0 { return 0 };"},
 	{"runtime/proc.go", "pp.schedtick%61 == 0 &&", "simSeed == 0 && pp.schedtick%61 == 0 &&"},

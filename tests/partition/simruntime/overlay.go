@@ -29,7 +29,7 @@ type overlaySpec struct {
 	goroot    string // That release is installed here.
 	dir       string // The overlay and its copies go here.
 	base      string // The edits apply on top of the overlay at this path, unless it is noOverlay.
-	withSizes bool   // It is set if the edits of sizes.go apply too.
+	withSizes bool   // withSizes is set if the edits of sizes.go apply too.
 }
 
 const noOverlay = ""
@@ -125,7 +125,7 @@ func (texts sources) read(file string) (string, error) {
 
 // edit replaces every occurrence of a text in some files of one folder.
 type edit struct {
-	files    string // This is a relative path, whose last element may have wildcards.
+	files    string // files is a relative path, whose last element may have wildcards.
 	old, new string
 }
 
