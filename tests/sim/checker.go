@@ -59,7 +59,7 @@ func (c *checker) checkStart(n *node) {
 
 	// The view begins with the entries that the snapshot covers, and trackLog adds the others.
 	n.view = view{applied: disk.snapshot, configurations: c.configurationsUpTo(disk.snapshot)}
-	n.view.log.log = entryIDsOf(c.committed[:disk.snapshot])
+	n.view.log.entries = entryIDsOf(c.committed[:disk.snapshot])
 	c.checkState(n, disk.snapshot)
 	c.trackLog(n, &st)
 	n.view.Status = st

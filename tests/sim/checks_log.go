@@ -75,7 +75,7 @@ func (c *checker) trackTruncation(n *node, st *raft.Status, from raft.Index) {
 			fail(committedStays, "%v loses entry %d@%d", n, i, v.log.at(i).term)
 		}
 	}
-	v.log.log = v.log.log[:from-1]
+	v.log.entries = v.log.entries[:from-1]
 	v.configurations = configurationsBefore(v.configurations, from)
 }
 
@@ -87,7 +87,7 @@ func (c *checker) trackAppend(n *node, e raft.Entry) {
 	}
 	variant := entryVariant{entryID: entryIDOf(e), prevTerm: v.log.at(e.Index - 1).term}
 	c.checkLogMatching(n, e, variant)
-	v.log.log = append(v.log.log, variant.entryID)
+	v.log.entries = append(v.log.entries, variant.entryID)
 
 	switch e.Kind {
 	case raft.EntryConfiguration:

@@ -63,7 +63,7 @@ func (c *checker) checkInstalledSnapshot(n *node) {
 		}
 	} else {
 		c.checkLogDiscarded(n, snap, last)
-		v.log.log = entryIDsOf(c.committed[:snap.Index])
+		v.log.entries = entryIDsOf(c.committed[:snap.Index])
 	}
 	v.configurations = confs
 	v.applied = snap.Index

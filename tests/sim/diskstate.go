@@ -15,8 +15,8 @@ type diskState struct {
 	term     raft.Term
 	votedFor raft.NodeID
 	snapshot raft.Index // last index of the current snapshot
-	// log[i-1] is the entry at index i. The model keeps the entries that the snapshot covers.
-	log []entryID
+	// entries[i-1] is the entry at index i. The model keeps the entries that the snapshot covers.
+	entries []entryID
 }
 
 // diskStateOf converts the state that a WAL has restored into a model. The entries that the snapshot
@@ -27,7 +27,7 @@ func diskStateOf(restored raft.Restored, committed []commitment) (diskState, err
 	if m.snapshot > raft.Index(len(committed)) {
 		return m, fmt.Errorf("the snapshot ends at %d; %d entries are committed", m.snapshot, len(committed))
 	}
-	m.log = entryIDsOf(committed[:m.snapshot])
+	m.entries = entryIDsOf(committed[:m.snapshot])
 
 	// The restored entries may begin before the end of the snapshot, but must then reach that end.
 	next := m.snapshot + 1
@@ -39,7 +39,7 @@ func diskStateOf(restored raft.Restored, committed []commitment) (diskState, err
 		case e.Index != next:
 			return m, fmt.Errorf("entry %v is where %d belongs", e, next)
 		case e.Index > m.snapshot:
-			m.log = append(m.log, entryIDOf(e))
+			m.entries = append(m.entries, entryIDOf(e))
 		case m.at(e.Index) != entryIDOf(e):
 			return m, fmt.Errorf("entry %v, which the snapshot covers, is not what was committed there", e)
 		}
@@ -52,22 +52,22 @@ func diskStateOf(restored raft.Restored, committed []commitment) (diskState, err
 }
 
 // last returns the index of the last entry, or 0 if the log is empty.
-func (m *diskState) last() raft.Index { return raft.Index(len(m.log)) }
+func (m *diskState) last() raft.Index { return raft.Index(len(m.entries)) }
 
 // at returns the entry at index i, or the zero entryID if there is no such entry.
 func (m *diskState) at(i raft.Index) entryID {
 	if i == 0 || i > m.last() {
 		return entryID{}
 	}
-	return m.log[i-1]
+	return m.entries[i-1]
 }
 
 func (m *diskState) clone() diskState {
-	return diskState{term: m.term, votedFor: m.votedFor, snapshot: m.snapshot, log: slices.Clone(m.log)}
+	return diskState{term: m.term, votedFor: m.votedFor, snapshot: m.snapshot, entries: slices.Clone(m.entries)}
 }
 
 func (m *diskState) equal(o *diskState) bool {
-	return m.term == o.term && m.votedFor == o.votedFor && m.snapshot == o.snapshot && slices.Equal(m.log, o.log)
+	return m.term == o.term && m.votedFor == o.votedFor && m.snapshot == o.snapshot && slices.Equal(m.entries, o.entries)
 }
 
 // apply updates the model with a Save. It returns an error if the Save does not fit the log. A
@@ -79,14 +79,14 @@ func (m *diskState) apply(s raft.Save, committed []commitment) error {
 		if s.TruncateFrom > m.last()+1 {
 			return fmt.Errorf("save %d truncates from %d a log that ends at %d", s.Seq, s.TruncateFrom, m.last())
 		}
-		m.log = m.log[:s.TruncateFrom-1]
+		m.entries = m.entries[:s.TruncateFrom-1]
 	}
 	if i := s.Snapshot.Index; i > 0 {
 		if i > raft.Index(len(committed)) {
 			return fmt.Errorf("save %d has a snapshot through %d; %d entries are committed", s.Seq, i, len(committed))
 		}
 		if m.at(i).term != s.Snapshot.Term {
-			m.log = entryIDsOf(committed[:i])
+			m.entries = entryIDsOf(committed[:i])
 		}
 		m.snapshot = i
 	}
@@ -94,7 +94,7 @@ func (m *diskState) apply(s raft.Save, committed []commitment) error {
 		if e.Index != m.last()+1 {
 			return fmt.Errorf("save %d puts entry %v after index %d", s.Seq, e, m.last())
 		}
-		m.log = append(m.log, entryIDOf(e))
+		m.entries = append(m.entries, entryIDOf(e))
 	}
 	return nil
 }

@@ -221,7 +221,7 @@ func TestPreVotesAreSwitchedOnOnlyIfSurvivorsDisagreeAboutVoters(t *testing.T) {
 	n1.view.configurations = committed
 
 	newest := committed[len(committed)-1]
-	n2.model.durable.log = n2.model.durable.log[:newest.index-1]
+	n2.model.durable.entries = n2.model.durable.entries[:newest.index-1]
 	assert.True(t, w.needsPreVote(), "n2 lacks the newest configuration")
 
 	w.survivors = nil

@@ -83,17 +83,17 @@ func (s *Stage) State(number int) ServerState {
 		Slow:   n.logStalled || n.snapshotsStalled,
 		Disk:   DurableState{Term: durable.term, Vote: durable.votedFor, Log: []raft.Term{}},
 	}
-	for _, e := range durable.log {
+	for _, e := range durable.entries {
 		state.Disk.Log = append(state.Disk.Log, e.term)
 	}
-	log := durable.log
+	log := durable.entries
 	state.Snapshot = durable.snapshot
 	if n.up {
 		state.Applied = contentsOf(n.store)
 		s.describeCore(&state, n)
 		log = s.wholeLog(n.replica.Raft())
 		sameVote := durable.term == state.Term && durable.votedFor == state.Vote
-		state.Disk.Lags = !sameVote || !slices.Equal(durable.log, log)
+		state.Disk.Lags = !sameVote || !slices.Equal(durable.entries, log)
 	}
 	state.Log = make([]EntryState, len(log))
 	for k, e := range log {

@@ -93,7 +93,7 @@ func (w *world) mayHaveUncommitted(n *node, matches func(raft.Configuration) boo
 		})
 	}
 	durable := &n.model.durable
-	uncommitted := durable.log[min(commitIndex, durable.last()):]
+	uncommitted := durable.entries[min(commitIndex, durable.last()):]
 	for _, e := range uncommitted {
 		if e.kind == raft.EntryConfiguration {
 			return true

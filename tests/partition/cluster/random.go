@@ -10,11 +10,11 @@ import (
 
 // These are the numbers of a seed's streams. Renumbering them changes the run of every seed.
 const (
-	worldStream    = iota // draws the run's configuration
-	ScheduleStream        // draws the list of faults to inject
-	NemesisStream         // makes the choices of the nemesis, which injects the faults
-	machineStream         // decides how the simulated disks behave, and how nodes crash
-	DataStream            // shapes the data that the workloads use
+	worldStream     = iota // draws the run's configuration
+	FaultListStream        // draws the list of faults to inject
+	NemesisStream          // makes the choices of the nemesis, which injects the faults
+	machineStream          // decides how the simulated disks behave, and how nodes crash
+	DataStream             // shapes the data that the workloads use
 )
 
 // Stream returns a generator for one stream of a seed. Equal arguments give equal random numbers.

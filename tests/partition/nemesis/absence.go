@@ -32,7 +32,7 @@ func isolateUntilCompacted(n *Nemesis, order []int) {
 
 	// A watch becomes stale only once a workload has written its key.
 	untilWatchedWrite := time.Duration(n.World.Pace) * 200 * time.Millisecond
-	absence := untilWatchedWrite + workload.WatchBound + time.Second + n.World.Steps(10)
+	absence := untilWatchedWrite + workload.WatchBound + time.Second + n.World.TimeForSteps(10)
 	for !n.Overdue(begin, absence) && n.Ctx.Err() == nil {
 		n.Sleep(100 * time.Millisecond)
 	}

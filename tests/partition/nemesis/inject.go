@@ -20,7 +20,7 @@ const FaultsPerSeed = 4
 // DrawFaults returns the faults of a seed, in random order: one of the featured drills, and a random choice of the
 // others. Either list may be empty, because the flag -faults can exclude all its faults.
 func DrawFaults(seed uint64, featured, others []Fault) []Fault {
-	r := cluster.Stream(seed, cluster.ScheduleStream)
+	r := cluster.Stream(seed, cluster.FaultListStream)
 	var drawn []Fault
 	if len(featured) > 0 {
 		// The featured drills take turns, so that even a short campaign has them all.
@@ -46,7 +46,7 @@ func (n *Nemesis) InjectAll(faults []Fault) {
 		} else {
 			// The workloads run in place of the skipped fault, because a bug that needs no fault still needs time.
 			n.setLoad(usualLoad)
-			n.Sleep(3*time.Second + n.World.Steps(3))
+			n.Sleep(3*time.Second + n.World.TimeForSteps(3))
 		}
 	}
 	n.setLoad(usualLoad)
@@ -155,7 +155,7 @@ func (n *Nemesis) finishFault(name string, order []int, begin time.Duration) {
 // writes again.
 func (n *Nemesis) recoverWithoutLoad() {
 	n.setLoad(noLoad)
-	n.strikeWithin(reconnectTime + n.World.Steps(2))
+	n.strikeWithin(reconnectTime + n.World.TimeForSteps(2))
 	n.Await("all nodes catch up while no client writes", n.haveAllCaughtUp)
 	n.setLoad(usualLoad)
 	n.awaitWriteAfter(n.Now())

@@ -42,8 +42,8 @@ type nodeAvailability struct {
 	hadFirewall  bool          // Connections to this node have been blocked at some time.
 }
 
-// Wrote records the response to a write that the client has sent to its current node.
-func (c *HTTPClient) Wrote(resp Response) {
+// RecordWrite records the response to a write that the client has sent to its current node.
+func (c *HTTPClient) RecordWrite(resp Response) {
 	a := &c.availability
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -75,9 +75,9 @@ func (a *availability) noteLeader(resp Response) {
 	a.leaders[len(a.leaders)-1].To = resp.Return
 }
 
-// HasRead records the response to a linearizable read. Reads are tracked apart from writes, because a follower uses
+// RecordRead records the response to a linearizable read. Reads are tracked apart from writes, because a follower uses
 // separate connections to its leader for the two, and either connection can fail alone.
-func (c *HTTPClient) HasRead(resp Response) {
+func (c *HTTPClient) RecordRead(resp Response) {
 	a := &c.availability
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -44,7 +44,7 @@ const NodeTimeout = 6 * time.Second
 // NewHTTPClient returns a client of a node. The timeout applies to each request, and 0 means no timeout.
 func (r *Env) NewHTTPClient(guarantee, name string, node int, timeout time.Duration) *HTTPClient {
 	if timeout != 0 {
-		timeout += r.World.Steps(2) // With slow links or disks, the checkers would otherwise get no response to judge.
+		timeout += r.World.TimeForSteps(2) // With slow links or disks, the checkers would otherwise get no response to judge.
 	}
 	dial := func(_ context.Context, _, addr string) (net.Conn, error) {
 		// net/http keeps dialing after its request has ended, so a dial needs a limit of its own.

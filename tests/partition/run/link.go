@@ -49,9 +49,9 @@ func (l *Link) destination(addr string) string {
 	return addr
 }
 
-// Silence makes all open connections drop their writes without an error, like a firewall that has lost its state.
+// DropWrites makes all open connections drop their writes without an error, like a firewall that has lost its state.
 // New connections work.
-func (l *Link) Silence() { l.silentUpTo.Store(l.dials.Load()) }
+func (l *Link) DropWrites() { l.silentUpTo.Store(l.dials.Load()) }
 
 // wrap subjects the link's connection with the given number to the link's faults.
 func (l *Link) wrap(conn net.Conn, number int64) net.Conn {

@@ -46,7 +46,7 @@ var sizeEdits = []edit{
 // usual sizes, and ShrinkStructures sets the small sizes. The first file hands all three functions to the suite.
 //
 // messageBytes is the size of a batch of entries and of a snapshot chunk, or 0 for their usual sizes. It depends on
-// the delay of the simulated network: see tests/partition/cluster/sizes.go.
+// the delay of the simulated network: see tests/partition/cluster/structures.go.
 var sizeFiles = map[string]string{
 	"tests/partition/simsizes.go": `package partition
 

@@ -46,7 +46,7 @@ func restoreBackups(r *run.Env) {
 func export(r *run.Env, node int) (backup []byte, contents *model.Read, err error) {
 	op := history.Op{Client: "backup at " + history.NodeName(node), Text: "dbdb export", Call: r.Now()}
 	var output bytes.Buffer
-	ctx, cancel := context.WithTimeout(r.Ctx, time.Second+r.World.Steps(2))
+	ctx, cancel := context.WithTimeout(r.Ctx, time.Second+r.World.TimeForSteps(2))
 	err = r.Command(ctx, nil, &output, "export", "--http", r.NodeAddr(node), appPrefix)
 	cancel()
 	if err != nil {

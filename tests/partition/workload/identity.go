@@ -42,7 +42,7 @@ func replaceCluster(r *run.Env) {
 
 	// The holder's open connections go silent, and its new connections reach the rival's cluster.
 	link.SendTo(rival.Addr)
-	link.Silence()
+	link.DropWrites()
 	replaced := r.Event("nemesis", "another cluster replaces that of the lease with the token %d", lease.Token())
 
 	r.Sleep(leaseTTL)

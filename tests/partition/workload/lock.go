@@ -95,7 +95,7 @@ func (c *contender) drawOptions() client.LockOptions {
 	if c.IsVirtual() && run.OneIn(2) { // In real time, a late timer could use up the margin of so short a lease.
 		ttl = time.Second
 	}
-	options := client.LockOptions{TTL: c.World.LeaseTTL(ttl), MaxWait: 3*time.Second + c.World.Steps(5)}
+	options := client.LockOptions{TTL: c.World.LeaseTTL(ttl), MaxWait: 3*time.Second + c.World.TimeForSteps(5)}
 	if run.OneIn(2) {
 		options.Value = "the same for all" // A client must not mistake another holder's key for its own.
 	}

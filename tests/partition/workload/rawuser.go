@@ -3,7 +3,7 @@ package workload
 // This file sends a user's gets, scans and writes as plain HTTP requests, and records the results for package model.
 //
 // The API has several forms for most requests, and the user picks among them at random. Its responses also tell the run
-// when each node is available: Chart adds a response to the report, and HasRead and Wrote pass it to the checkers of
+// when each node is available: Chart adds a response to the report, and RecordRead and RecordWrite pass it to the checkers of
 // progress and status.
 
 import (
@@ -48,7 +48,7 @@ func (u rawUser) get(key string) {
 	resp := u.SendWith(req.header, http.MethodGet, req.path, "")
 	u.Chart(resp)
 	if !req.isStale {
-		u.HasRead(resp)
+		u.RecordRead(resp)
 	}
 	if resp.Outcome != history.Succeeded {
 		return
@@ -151,7 +151,7 @@ func (u rawUser) scan(q model.Query) *model.Read {
 	resp := u.Send(http.MethodGet, path, "")
 	u.Chart(resp)
 	if !isStale {
-		u.HasRead(resp)
+		u.RecordRead(resp)
 	}
 	if resp.Outcome != history.Succeeded {
 		return nil
@@ -190,7 +190,7 @@ func (u rawUser) write(actions []model.Action) history.Outcome {
 		resp = u.putOrDelete(header, first)
 	}
 	u.Chart(resp)
-	u.Wrote(resp)
+	u.RecordWrite(resp)
 
 	w.Op = resp.Op
 	for _, name := range slices.Sorted(maps.Keys(header)) {
