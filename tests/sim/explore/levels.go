@@ -2,23 +2,26 @@ package explore
 
 import "fmt"
 
-// Level sets the bounds of a search. Everything that can happen within them happens.
+// This file defines the levels, which bound the model checker's search so that it ends.
+
+// Level is the set of bounds for one search. The search tries everything that can happen within them.
 type Level struct {
-	Name        string
-	Voters      int  // servers in the first configuration
-	Spares      int  // servers outside of it, which a leader may add
-	Terms       int  // the newest term; a cluster starts in term 1
-	Commands    int  // in a log
-	Changes     int  // membership changes that a leader is asked for
-	OnlyLearner bool // whether the only change is that the leader of term 2 adds a learner, which stays one
-	Crashes     int  // each loses what the disk has not synced
-	InFlight    int  // messages that will arrive; any number may get lost
-	PreVote     bool
-	Reads       bool // whether a follower may ask for a read index
+	Name     string
+	Voters   int // the number of servers in the initial configuration
+	Spares   int // the number of further servers, which a leader may add
+	Terms    int // the highest term; a cluster starts in term 1
+	Commands int // the limit on client commands in a leader's log
+	Changes  int // the limit on membership changes
+	Crashes  int // the limit on crashes, each of which loses a server's unsynced writes
+	InFlight int // the limit on messages in flight; lost messages do not count
+
+	OnlyLearner bool // whether the only possible change is that the leader of term 2 adds a permanent learner
+	PreVote     bool // whether the servers use pre-votes
+	Reads       bool // whether a follower may ask its leader for a read index
 }
 
-// Levels are the bounds that `make explore` covers. The first group takes seconds, and is part of every
-// test run; the second takes a few minutes.
+// Levels lists the levels that "make explore" covers. The first group takes seconds, and is part of every
+// test run. The second group takes a few minutes.
 var Levels = []Level{
 	{Name: "even", Voters: 4, Terms: 2, InFlight: 2},
 	{Name: "elections", Voters: 3, Terms: 3, InFlight: 2},
@@ -46,20 +49,22 @@ func (l Level) servers() int { return l.Voters + l.Spares }
 
 // excludes reports whether a server's state is beyond the bounds.
 func (l Level) excludes(s *server) bool {
-	return int(s.Term) > l.Terms || l.OnlyLearner && s.Configuration.Voters() > l.Voters
+	hasPromotedLearner := l.OnlyLearner && s.Configuration.Voters() > l.Voters
+	return int(s.Term) > l.Terms || hasPromotedLearner
 }
 
-// String is the bounds: "3 servers with terms ≤ 3, messages in flight ≤ 2".
+// String describes the bounds, as in "3 servers with terms ≤ 3, messages in flight ≤ 2".
 func (l Level) String() string {
 	text := fmt.Sprintf("%d servers with terms ≤ %d", l.servers(), l.Terms)
-	for _, b := range []struct {
-		most int
-		of   string
-	}{{l.Commands, "commands"}, {l.Changes, "membership changes"}, {l.Crashes, "crashes"}, {l.InFlight, "messages in flight"}} {
-		if b.most > 0 {
-			text += fmt.Sprintf(", %s ≤ %d", b.of, b.most)
+	addBound := func(name string, limit int) {
+		if limit > 0 {
+			text += fmt.Sprintf(", %s ≤ %d", name, limit)
 		}
 	}
+	addBound("commands", l.Commands)
+	addBound("membership changes", l.Changes)
+	addBound("crashes", l.Crashes)
+	addBound("messages in flight", l.InFlight)
 	if l.OnlyLearner {
 		text += ", only a learner added in term 2"
 	}

@@ -5,19 +5,24 @@ import (
 	"dbdb/rpc"
 )
 
-// message is a request or a reply in flight. It never changes.
-type message struct {
-	from, to int
-	call     raft.Call // of a reply: the request
-	isReply  bool
-	vote     raft.RequestVoteReply
-	entries  raft.AppendEntriesReply
+// This file defines the messages between the servers of the model.
 
-	held      bool // until the sender's disk has synced
-	abandoned bool // the caller no longer waits for the reply
+// message is a request or a reply in flight. Many states of the cluster share it, so it must not change
+// once it is in the explorer's table.
+type message struct {
+	from, to int       // the indexes of the sender and the receiver in ids
+	call     raft.Call // the request; a reply holds the request that it answers
+
+	// A reply has one of these two results, according to the type of its request.
+	isReply     bool
+	voteReply   raft.RequestVoteReply
+	appendReply raft.AppendEntriesReply
+
+	held      bool // whether the message cannot leave until the sender's disk has synced
+	abandoned bool // whether the caller has stopped waiting for the reply
 }
 
-// caller is the server that sent the request, and peer the one that receives it.
+// caller returns the server that sent the request.
 func (m *message) caller() int {
 	if m.isReply {
 		return m.to
@@ -25,53 +30,66 @@ func (m *message) caller() int {
 	return m.from
 }
 
-func (m *message) peer() int { return m.from + m.to - m.caller() }
-
-// isAwaited reports whether the caller does something if it gets no reply.
-func (m *message) isAwaited() bool {
-	return m.call.AppendEntries != nil && len(m.call.AppendEntries.Entries) > 0 && !m.abandoned
+// callee returns the server that answers the request.
+func (m *message) callee() int {
+	if m.isReply {
+		return m.from
+	}
+	return m.to
 }
 
-// encode writes the message as it is if the servers have other names.
+// isAwaited reports whether the caller must be told if no reply comes. That applies only to a request with
+// entries, which the leader then sends again.
+func (m *message) isAwaited() bool {
+	carriesEntries := m.call.AppendEntries != nil && len(m.call.AppendEntries.Entries) > 0
+	return carriesEntries && !m.abandoned
+}
+
+// encode returns bytes that identify the message, after a renaming of the servers (symmetry.go). The bytes
+// are only hashed, and never decoded. A letter keeps the types of requests apart.
 func (m *message) encode(rename renaming) []byte {
 	b := []byte(rename(ids[m.from]) + rename(ids[m.to]))
-	for _, flag := range []bool{m.isReply, m.held, m.abandoned} {
-		b = append(b, '0')
-		if flag {
-			b = append(b, '1')
-		}
-	}
-	switch c := m.call; {
-	case c.RequestVote != nil:
-		a := *c.RequestVote
-		a.CandidateID = rename(a.CandidateID)
-		return rpc.EncodeRequestVoteReply(rpc.EncodeRequestVoteArgs(append(b, 'v'), a), m.vote)
-	case c.AppendEntries != nil:
-		a := *c.AppendEntries
-		a.LeaderID = rename(a.LeaderID)
-		return rpc.EncodeAppendEntriesReply(rpc.EncodeAppendEntriesArgs(append(b, 'a'), a), m.entries)
+	b = appendFlag(b, m.isReply)
+	b = appendFlag(b, m.held)
+	b = appendFlag(b, m.abandoned)
+	switch {
+	case m.call.RequestVote != nil:
+		request := *m.call.RequestVote
+		request.CandidateID = rename(request.CandidateID)
+		b = rpc.EncodeRequestVoteArgs(append(b, 'v'), request)
+		return rpc.EncodeRequestVoteReply(b, m.voteReply)
+	case m.call.AppendEntries != nil:
+		request := *m.call.AppendEntries
+		request.LeaderID = rename(request.LeaderID)
+		b = rpc.EncodeAppendEntriesArgs(append(b, 'a'), request)
+		return rpc.EncodeAppendEntriesReply(b, m.appendReply)
 	}
 	return rpc.EncodeTimeoutNowArgs(append(b, 't'), *m.call.TimeoutNow)
 }
 
-// describe returns the message's name in scripts, and its term.
-func (m *message) describe() (name string, term raft.Term) {
-	switch c := m.call; {
-	case c.TimeoutNow != nil:
-		name, term = "TimeoutNow", c.TimeoutNow.Term
-	case c.RequestVote != nil:
-		name, term = "RequestVote", c.RequestVote.Term
-		if c.RequestVote.PreVote {
-			name = "PreVote"
-		}
+func appendFlag(b []byte, isSet bool) []byte {
+	if isSet {
+		return append(b, "01"...)
+	}
+	return append(b, "0"...)
+}
+
+// describe returns the type and the term by which a script selects the message.
+func (m *message) describe() (label string, term raft.Term) {
+	switch call := m.call; {
+	case call.TimeoutNow != nil:
+		label, term = "TimeoutNow", call.TimeoutNow.Term
+	case call.RequestVote != nil && call.RequestVote.PreVote:
+		label, term = "PreVote", call.RequestVote.Term
+	case call.RequestVote != nil:
+		label, term = "RequestVote", call.RequestVote.Term
+	case len(call.AppendEntries.Entries) == 0:
+		label, term = "Heartbeat", call.AppendEntries.Term
 	default:
-		name, term = "AppendEntries", c.AppendEntries.Term
-		if len(c.AppendEntries.Entries) == 0 {
-			name = "Heartbeat"
-		}
+		label, term = "AppendEntries", call.AppendEntries.Term
 	}
 	if m.isReply {
-		return name + "Reply", max(m.vote.Term, m.entries.Term)
+		return label + "Reply", max(m.voteReply.Term, m.appendReply.Term) // The unused result has term 0.
 	}
-	return name, term
+	return label, term
 }

@@ -2,133 +2,164 @@ package explore
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"slices"
 
 	"dbdb/raft"
 )
 
-// history is what happened, whether or not a server remembers it.
+// This file checks the five safety properties of the Raft paper's Figure 3. The quotations are from there.
+
+// history holds the facts about the past that the properties need, even if no server remembers them. Many
+// states of the cluster share a history, so its methods return a changed copy.
 type history struct {
-	leaders   []raft.NodeID // by term
-	committed []commitment  // from index 1 on
-	read      read
+	leaders   []raft.NodeID // leaders[t] is the server that won term t, or ""
+	committed []commitment  // committed[0] is the entry at index 1
+	read      read          // see reads.go
 }
 
-// commitment is an entry and the term in which it was committed.
+// commitment is an entry, and the term of the server that first committed it.
 type commitment struct {
 	raft.Entry
-	in raft.Term
+	inTerm raft.Term
 }
 
-// violation names the property that does not hold.
-func violation(property, format string, args ...any) error {
-	return errors.New(property + ": " + fmt.Sprintf(format, args...))
-}
-
-// check compares a server that has changed with the history and with the other servers.
-func (x *explorer) check(c *cluster, before, s *server) error {
-	if s.LostEntries {
-		return fmt.Errorf("%s refuses a heartbeat of its term, and no disk has lost anything", s.ID)
+// check compares a server that has changed with the history and with all servers. It also updates c.history.
+// Leader Append-Only concerns only one server, so computeOutcome has already checked it.
+func (x *explorer) check(c *cluster, before, after *server) error {
+	if after.LostEntries {
+		// The core believes that its disk has lost synced entries, which never happens in the model.
+		return fmt.Errorf("%s refuses a heartbeat of its term, and no disk has lost anything", after.ID)
 	}
-	old := x.histories.all[c.history]
-	h, err := old.after(before, s)
+	old := x.histories.get(c.history)
+	h, err := old.withElection(before, after)
+	if err != nil {
+		return err
+	}
+	h, err = h.withCommits(after)
 	if err != nil {
 		return err
 	}
 	if h != old {
-		c.history = x.histories.number(h, h.encode)
+		c.history = x.internHistory(h)
 	}
-	for _, n := range c.servers[:x.level.servers()] {
-		other := x.servers.all[n]
-		if err := logsMatch(s, other); err != nil {
+	for _, ref := range c.servers[:x.level.servers()] {
+		other := x.servers.get(ref)
+		if err := checkLogMatching(after, other); err != nil {
 			return err
 		}
-		if err := h.isComplete(other); err != nil {
+		if err := h.checkLeaderCompleteness(other); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// after is the history after a server has changed. It checks
-//
-// Election Safety: "at most one leader can be elected in a given term", and
-//
-// State Machine Safety: "if a server has applied a log entry at a given index to its state machine,
-// no other server will ever apply a different log entry for the same index".
-func (h *history) after(before, s *server) (*history, error) {
-	next := *h
-	if s.State == raft.Leader && (before.State != raft.Leader || before.Term != s.Term) {
-		if id := h.leaders[s.Term]; id != "" {
-			return nil, violation("Election Safety", "%s is elected in term %d, which %s has led", s.ID, s.Term, id)
-		}
-		next.leaders = slices.Clone(h.leaders)
-		next.leaders[s.Term] = s.ID
-		h = &next
+// withElection records a server that has just become the leader, and otherwise returns h itself. It checks
+// Election Safety: "at most one leader can be elected in a given term".
+func (h *history) withElection(before, after *server) (*history, error) {
+	if after.State != raft.Leader || staysLeader(before, after) {
+		return h, nil
 	}
-	for k, e := range s.log[:s.CommitIndex] {
-		if k == len(next.committed) {
-			next.committed = append(slices.Clip(next.committed), commitment{e, s.Term})
+	if rival := h.leaders[after.Term]; rival != "" {
+		return nil, violation("Election Safety", "%s is elected in term %d, which %s has led", after.ID, after.Term, rival)
+	}
+	next := *h
+	next.leaders = slices.Clone(h.leaders)
+	next.leaders[after.Term] = after.ID
+	return &next, nil
+}
+
+// withCommits records the entries that s is the first to commit, and returns h itself if there are none. It
+// checks State Machine Safety: "if a server has applied a log entry at a given index to its state machine,
+// no other server will ever apply a different log entry for the same index".
+func (h *history) withCommits(s *server) (*history, error) {
+	for k, entry := range s.log[:s.CommitIndex] {
+		if k == len(h.committed) {
+			next := *h
+			next.committed = append(slices.Clip(h.committed), commitment{entry, s.Term})
 			h = &next
 		}
-		if c := next.committed[k]; !same(c.Entry, e) {
-			return nil, violation("State Machine Safety", "%s commits %v; another server has committed %v", s.ID, e, c.Entry)
+		if first := h.committed[k].Entry; !isSameEntry(first, entry) {
+			return nil, violation("State Machine Safety", "%s commits %v; another server has committed %v", s.ID, entry, first)
 		}
 	}
 	return h, nil
 }
 
-// isComplete checks Leader Completeness: "if a log entry is committed in a given term, then that entry
-// will be present in the logs of the leaders for all higher-numbered terms".
-func (h *history) isComplete(s *server) error {
-	for k, c := range h.committed {
-		if s.State == raft.Leader && s.Term > c.in && (k >= len(s.log) || !same(c.Entry, s.log[k])) {
-			return violation("Leader Completeness", "%s leads term %d without entry %v, which was committed in term %d", s.ID, s.Term, c.Entry, c.in)
-		}
-	}
-	return nil
-}
-
-// appendsOnly checks Leader Append-Only: "a leader never overwrites or deletes entries in its log; it
-// only appends new entries".
-func appendsOnly(before, s *server) error {
-	if before.State != raft.Leader || s.State != raft.Leader || before.Term != s.Term {
+// checkLeaderCompleteness checks that "if a log entry is committed in a given term, then that entry will be
+// present in the logs of the leaders for all higher-numbered terms".
+func (h *history) checkLeaderCompleteness(s *server) error {
+	if s.State != raft.Leader {
 		return nil
 	}
-	for k, e := range before.log {
-		if k >= len(s.log) || !same(e, s.log[k]) {
-			return violation("Leader Append-Only", "%s, the leader of term %d, loses entry %v", s.ID, s.Term, e)
+	for k, c := range h.committed {
+		if s.Term > c.inTerm && !hasEntry(s.log, k, c.Entry) {
+			return violation("Leader Completeness", "%s leads term %d without entry %v, which was committed in term %d",
+				s.ID, s.Term, c.Entry, c.inTerm)
 		}
 	}
 	return nil
 }
 
-// logsMatch checks Log Matching: "if two logs contain an entry with the same index and term, then the
-// logs are identical in all entries up through the given index".
-func logsMatch(a, b *server) error {
-	identical := false
+// checkAppendOnly checks that "a leader never overwrites or deletes entries in its log; it only appends new
+// entries".
+func checkAppendOnly(before, after *server) error {
+	if !staysLeader(before, after) {
+		return nil
+	}
+	for k, entry := range before.log {
+		if !hasEntry(after.log, k, entry) {
+			return violation("Leader Append-Only", "%s, the leader of term %d, loses entry %v", after.ID, after.Term, entry)
+		}
+	}
+	return nil
+}
+
+// checkLogMatching checks that "if two logs contain an entry with the same index and term, then the logs
+// are identical in all entries up through the given index".
+func checkLogMatching(a, b *server) error {
+	mustMatch := false
 	for k := min(len(a.log), len(b.log)) - 1; k >= 0; k-- {
-		identical = identical || a.log[k].Term == b.log[k].Term
-		if identical && !same(a.log[k], b.log[k]) {
-			return violation("Log Matching", "%s and %s differ at index %d, and have the same term there or later", a.ID, b.ID, k+1)
+		if a.log[k].Term == b.log[k].Term {
+			mustMatch = true
+		}
+		if mustMatch && !isSameEntry(a.log[k], b.log[k]) {
+			return violation("Log Matching", "%s and %s differ at index %d, and have the same term there or later",
+				a.ID, b.ID, k+1)
 		}
 	}
 	return nil
 }
 
-func same(a, b raft.Entry) bool {
+// staysLeader reports whether a server leads the same term before and after an event.
+func staysLeader(before, after *server) bool {
+	return before.State == raft.Leader && after.State == raft.Leader && before.Term == after.Term
+}
+
+func hasEntry(log []raft.Entry, k int, entry raft.Entry) bool {
+	return k < len(log) && isSameEntry(log[k], entry)
+}
+
+func isSameEntry(a, b raft.Entry) bool {
 	return a.Term == b.Term && a.Kind == b.Kind && bytes.Equal(a.Data, b.Data)
 }
 
-func (h *history) encode(rename renaming) (b []byte) {
-	b = fmt.Appendf(b, "%s %s %d ", rename(h.read.from), rename(h.read.to), h.read.committed)
+// violation returns an error that begins with the name of the broken property.
+func violation(property, format string, args ...any) error {
+	return fmt.Errorf("%s: %s", property, fmt.Sprintf(format, args...))
+}
+
+// encode returns bytes that identify the history, after a renaming of the servers (symmetry.go).
+func (h *history) encode(rename renaming) []byte {
+	b := fmt.Appendf(nil, "%s %s %d ", rename(h.read.from), rename(h.read.to), h.read.committed)
 	for _, id := range h.leaders {
-		b = append(append(b, rename(id)...), 0)
+		b = append(b, rename(id)...)
+		b = append(b, 0) // The separator shows which terms have no leader.
 	}
 	for _, c := range h.committed {
-		b = raft.AppendEntry(append(b, byte(c.in)), c.Entry)
+		b = append(b, byte(c.inTerm))
+		b = raft.AppendEntry(b, c.Entry)
 	}
 	return b
 }

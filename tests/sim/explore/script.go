@@ -6,43 +6,29 @@ import (
 	"strings"
 )
 
-// path returns the transitions that led the search to a state, and then t.
-func (x *explorer) path(state int, t transition) []transition {
-	path := []transition{t}
-	for state != 0 {
-		before := int(x.visited[state].before)
-		next := x.next(x.visited[before].cluster)
-		k := slices.IndexFunc(next, func(t transition) bool { return t.cluster == x.visited[state].cluster })
-		path, state = append(path, next[k]), before
-	}
-	slices.Reverse(path)
-	return path
-}
+// This file translates a path through the model's states into a script for tests/scripts, which replays a
+// counterexample on real replicas. tests/sim/play/commands.go defines the commands.
+//
+// The model and a script treat lost messages differently. The model discards a lost message at once. A script
+// leaves the message in flight and never delivers it, so later commands must take care not to select it.
 
-// script writes a path from the first state in the language of tests/scripts.
+// separator stands between two commands of a script file. The command's output would follow the dashes.
+const separator = "\n----\n\n"
+
+// script returns the script for a path that begins at the initial state.
 func (x *explorer) script(path []transition) string {
-	l := x.level
-	first := fmt.Sprintf("cluster %d", l.Voters)
-	if l.Spares > 0 {
-		first += fmt.Sprintf(" spares=%d", l.Spares)
-	}
-	if l.PreVote {
-		first += " pre-vote"
-	}
-	w := &writer{explorer: x, lines: []string{first}}
-	for _, id := range ids[:l.servers()] {
-		if l.Crashes > 0 {
-			w.write("slow %s log", id)
-		}
-	}
-	before := x.first()
+	w := &scriptWriter{explorer: x}
+	w.writeSetup()
+	before := x.initialState()
 	for _, t := range path {
-		w.event(t.event)
-		for _, n := range x.outcomes[input{before.servers[t.place], t.event}].sent {
-			m := x.messages.all[n]
-			w.sent = append(w.sent, x.letter(*m))
-			if m.isAwaited() && !slices.Contains(t.messages[:], n) {
-				w.giveUp(m)
+		w.writeEvent(t.event)
+		sent := x.outcomes[input{before.servers[t.at], t.event}].sent
+		for _, h := range sent {
+			m := x.messages.get(h)
+			w.inFlight = append(w.inFlight, w.newScriptMessage(*m))
+			isLost := !slices.Contains(t.messages[:], h)
+			if isLost && m.isAwaited() {
+				w.expireLater(m)
 			}
 		}
 		before = t.cluster
@@ -50,96 +36,137 @@ func (x *explorer) script(path []transition) string {
 	return strings.Join(w.lines, separator) + "\n----\n"
 }
 
-const separator = "\n----\n\n"
-
-type writer struct {
+// scriptWriter collects the commands of a script, and tracks the messages that those commands cause.
+type scriptWriter struct {
 	*explorer
-	lines []string
-	sent  []letter // all messages that a script can deliver, also those that the path loses
-	// givenUp has the requests that each leader has given up. It matters when the leader sends its next
-	// heartbeat, so the script has it there.
-	givenUp [maxServers][]string
+	lines    []string
+	inFlight []scriptMessage // the undelivered messages, oldest first, including those that the model has lost
+	// expiries holds each leader's expire commands that are not written yet. An expired request matters
+	// only at the leader's next heartbeat, so the commands are written there.
+	expiries [maxServers][]string
 }
 
-// letter is a message in the words of a script, such as "RequestVote n1->n2 term=2".
-type letter struct {
+// scriptMessage is a message as a script sees it.
+type scriptMessage struct {
 	message
-	text   string
-	number uint32 // of the message if it were neither held nor abandoned
+	filter  string // the words that select the message, such as "RequestVote n1->n2 term=2"
+	content handle // the message without the flags held and abandoned, which may change while it is in flight
 }
 
-func (x *explorer) letter(m message) letter {
-	name, term := m.describe()
-	l := letter{message: m, text: fmt.Sprintf("%s %s->%s term=%d", name, ids[m.from], ids[m.to], term)}
-	m.held, m.abandoned = false, false
-	l.number = x.messageNumber(&m)
-	return l
+func (w *scriptWriter) newScriptMessage(m message) scriptMessage {
+	label, term := m.describe()
+	withoutFlags := m
+	withoutFlags.held, withoutFlags.abandoned = false, false
+	return scriptMessage{
+		message: m,
+		filter:  fmt.Sprintf("%s %s->%s term=%d", label, ids[m.from], ids[m.to], term),
+		content: w.internMessage(&withoutFlags),
+	}
 }
 
-func (w *writer) write(format string, args ...any) {
+func (w *scriptWriter) write(format string, args ...any) {
 	w.lines = append(w.lines, fmt.Sprintf(format, args...))
 }
 
-func (w *writer) event(e event) {
-	id := ids[e.place]
+// writeSetup starts the cluster. In a level with crashes, a disk must sync only when the path says so.
+func (w *scriptWriter) writeSetup() {
+	options := ""
+	if w.level.Spares > 0 {
+		options += fmt.Sprintf(" spares=%d", w.level.Spares)
+	}
+	if w.level.PreVote {
+		options += " pre-vote"
+	}
+	w.write("cluster %d%s", w.level.Voters, options)
+	if w.level.Crashes > 0 {
+		for _, id := range ids[:w.level.servers()] {
+			w.write("slow %s log", id)
+		}
+	}
+}
+
+func (w *scriptWriter) writeEvent(e event) {
+	id := ids[e.at]
 	switch e.kind {
 	case timeout:
 		w.write("timeout %s", id)
 	case heartbeat:
-		w.lines = append(w.lines, w.givenUp[e.place]...)
-		w.givenUp[e.place] = nil
+		w.lines = append(w.lines, w.expiries[e.at]...)
+		w.expiries[e.at] = nil
 		w.write("heartbeat %s", id)
 	case propose:
-		w.write("set %s x=%d", id, len(w.lines))
+		w.write("set %s x=%d", id, len(w.lines)) // The line's number makes the value unique.
 	case add:
-		w.write("add %s at %s", ids[e.about], id)
+		w.write("add %s at %s", ids[e.peer], id)
 	case remove:
-		w.write("remove %s at %s", ids[e.about], id)
+		w.write("remove %s at %s", ids[e.peer], id)
 	case synced:
 		w.write("sync %s", id)
-		for k := range w.sent {
-			w.sent[k].held = w.sent[k].held && ids[w.sent[k].from] != id
-		}
+		w.releaseHeld(int(e.at))
 	case crash:
 		w.write("crash %s", id)
 		w.write("start %s", id)
-		w.sent = slices.DeleteFunc(w.sent, func(l letter) bool {
-			return l.held && ids[l.from] == id || !l.held && l.isReply && ids[l.to] == id
-		})
+		w.forgetAfterCrash(int(e.at))
 	case deliver:
-		w.deliver(w.messages.all[e.about])
+		w.writeDelivery(w.messages.get(e.message))
 	case expire:
-		w.giveUp(w.messages.all[e.about])
-	case ask:
+		w.expireLater(w.messages.get(e.message))
+	case askRead:
 		w.write("get %s x", id)
-	case answer:
-		w.write("deliver ReadIndex %s->%s", ids[e.about], id)
+	case answerRead:
+		w.write("deliver ReadIndex %s->%s", ids[e.peer], id)
 	}
 }
 
-func (w *writer) giveUp(m *message) {
-	line := fmt.Sprintf("expire AppendEntries %s->%s", ids[m.caller()], ids[m.peer()])
-	if all := &w.givenUp[m.caller()]; !slices.Contains(*all, line) {
-		*all = append(*all, line)
+// releaseHeld notes that a server's messages no longer wait for its disk.
+func (w *scriptWriter) releaseHeld(server int) {
+	for k, m := range w.inFlight {
+		if m.from == server {
+			w.inFlight[k].held = false
+		}
 	}
 }
 
-// deliver finds the message among those with the same text. A caller waits for the newest.
-func (w *writer) deliver(m *message) {
-	this := w.letter(*m)
-	at, nth, all := 0, 0, 0
-	for k, l := range w.sent {
-		if l.held || l.text != this.text {
+// forgetAfterCrash drops the messages that a crashed server was holding, and the replies on their way to it.
+func (w *scriptWriter) forgetAfterCrash(server int) {
+	w.inFlight = slices.DeleteFunc(w.inFlight, func(m scriptMessage) bool {
+		if m.held {
+			return m.from == server
+		}
+		return m.isReply && m.to == server
+	})
+}
+
+// expireLater notes that a leader has stopped waiting for the reply to an AppendEntries.
+func (w *scriptWriter) expireLater(m *message) {
+	leader := m.caller()
+	line := fmt.Sprintf("expire AppendEntries %s->%s", ids[leader], ids[m.callee()])
+	if !slices.Contains(w.expiries[leader], line) {
+		w.expiries[leader] = append(w.expiries[leader], line)
+	}
+}
+
+// writeDelivery writes the command that delivers m. If the filter matches several messages, the command says
+// which of them is meant. Among messages with the same content, the caller awaits the newest. So writeDelivery
+// picks the newest, or the oldest if m is abandoned.
+func (w *scriptWriter) writeDelivery(m *message) {
+	wanted := w.newScriptMessage(*m)
+	matches := 0
+	chosen, nth := 0, 0 // the message's index in w.inFlight, and its number among the matches, counted from 1
+	for k, other := range w.inFlight {
+		if other.held || other.filter != wanted.filter {
 			continue
 		}
-		all++
-		if l.number == this.number && (nth == 0 || !m.abandoned) {
-			at, nth = k, all
+		matches++
+		keepsOldest := m.abandoned && nth > 0
+		if other.content == wanted.content && !keepsOldest {
+			chosen, nth = k, matches
 		}
 	}
-	if all > 1 {
-		this.text += fmt.Sprintf(" nth=%d", nth)
+	if matches > 1 {
+		w.write("deliver %s nth=%d", wanted.filter, nth)
+	} else {
+		w.write("deliver %s", wanted.filter)
 	}
-	w.write("deliver %s", this.text)
-	w.sent = slices.Delete(w.sent, at, at+1)
+	w.inFlight = slices.Delete(w.inFlight, chosen, chosen+1)
 }

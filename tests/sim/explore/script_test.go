@@ -3,6 +3,7 @@ package explore
 import (
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"dbdb/raft"
@@ -11,90 +12,122 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The driver does with a core what a server does with it: any path, played as a script on real
-// replicas, logs and disks, leads to the same state.
+// These tests compare the model with the real code around the core. They turn paths of the model into
+// scripts, and play the scripts on real replicas with simulated disks.
+
+// A random path must leave the real servers in the same state as the model's servers.
 func TestPathsCanBePlayed(t *testing.T) {
+	const pathsPerLevel, eventsPerPath = 20, 60
 	for _, l := range Levels {
-		l.Reads = false // a replica repeats its read after an election, which the model does not
-		x, rnd := newExplorer(l), rand.New(rand.NewPCG(1, 2))
-		for range 20 {
-			path, state := x.wander(rnd, 60)
+		l.Reads = false // A replica repeats its read after an election, but the model does not.
+		x := newExplorer(l)
+		random := rand.New(rand.NewPCG(1, 2))
+		for range pathsPerLevel {
+			path, end := x.randomPath(random, eventsPerPath)
 			script := x.script(path)
-			p := &play.Player{}
-			for _, line := range lines(script) {
-				answer := p.Do(line)
-				require.False(t, play.HadNoEffect(answer), "%s: %s: %s\n%s", l.Name, line, answer, script)
+
+			player := &play.Player{}
+			for _, command := range commandsOf(script) {
+				output := player.Do(command)
+				require.False(t, play.HadNoEffect(output), "%s: %s: %s\n%s", l.Name, command, output, script)
 			}
-			require.Equal(t, x.status(state), p.Do("status"), "%s:\n%s", l.Name, script)
+
+			require.Equal(t, x.status(end), player.Do("status"), "%s:\n%s", l.Name, script)
 		}
 	}
 }
 
-// A real leader answers a read as the model does. The model finds that answer stale if it is told
-// that more was committed.
+// A real leader must give the same read index as the model's leader.
 func TestReadCanBePlayed(t *testing.T) {
 	x := newExplorer(Level{Voters: 3, Terms: 2, InFlight: 1, Reads: true, Crashes: 1})
-	x.visit(x.first(), 0)
+
+	// The leader's last entry is its no-op at index 2, so every read index is stale if 3 was committed.
+	path := x.pathToStaleRead(3)
+	answer := path[len(path)-1]
+	require.ErrorContains(t, answer.violation, "the read index 2")
+
+	player := &play.Player{}
+	for _, command := range commandsOf(x.script(path)) {
+		player.Do(command)
+	}
+	require.Contains(t, player.Do("messages"), "ReadIndexReply from 2")
+}
+
+// pathToStaleRead returns the shortest path that ends with a stale answer to a read. A correct core gives no
+// such answer, so the search pretends that the given index was committed before the read.
+func (x *explorer) pathToStaleRead(committed raft.Index) []transition {
+	x.enqueue(x.initialState(), 0)
 	for k := 0; ; k++ {
-		c := x.visited[k].cluster
-		if r := x.histories.all[c.history].read; r.from != "" {
-			r.committed = 3 // the leader's first entry, at 2, is the last
+		c := x.states[k].cluster
+		request := x.histories.get(c.history).read
+		if request.isSent() {
+			request.committed = committed
 			x.transitions = nil
-			x.tryAnswer(c, r)
+			x.tryAnswer(c, request)
 			if len(x.transitions) > 0 {
-				stale := x.transitions[0]
-				require.ErrorContains(t, stale.violation, "the read index 2")
-				p := &play.Player{}
-				for _, line := range lines(x.script(x.path(k, stale))) {
-					p.Do(line)
-				}
-				require.Contains(t, p.Do("messages"), "ReadIndexReply from 2")
-				return
+				return x.path(k, x.transitions[0])
 			}
 		}
 		for _, next := range x.next(c) {
-			x.visit(next.cluster, k)
+			x.enqueue(next.cluster, k)
 		}
 	}
 }
 
-func (x *explorer) wander(rnd *rand.Rand, steps int) (path []transition, c cluster) {
-	c = x.first()
-	for range steps {
-		if next := x.next(c); len(next) > 0 {
-			t := next[rnd.IntN(len(next))]
-			path, c = append(path, t), t.cluster
+// randomPath returns a path from the initial state, and the state at its end.
+func (x *explorer) randomPath(random *rand.Rand, maxEvents int) (path []transition, end cluster) {
+	end = x.initialState()
+	for range maxEvents {
+		choices := x.next(end)
+		if len(choices) == 0 {
+			break
 		}
+		chosen := choices[random.IntN(len(choices))]
+		path = append(path, chosen)
+		end = chosen.cluster
 	}
-	return path, c
+	return path, end
 }
 
-// status is what the command of that name prints.
+// commandsOf splits the result of explorer.script into its commands.
+func commandsOf(script string) []string {
+	return strings.Split(strings.TrimSuffix(script, "\n----\n"), separator)
+}
+
+// status formats a state of the model as the script command status formats the real servers.
 func (x *explorer) status(c cluster) (text string) {
-	for _, n := range c.servers[:x.level.servers()] {
-		s := x.servers.all[n]
-		vote, last, members := "none", "0@0", "no members known"
+	for _, h := range c.servers[:x.level.servers()] {
+		s := x.servers.get(h)
+		vote := "none"
 		if s.VotedFor != "" {
 			vote = string(s.VotedFor)
 		}
+		last := "0@0"
 		if s.LastIndex > 0 {
 			last = fmt.Sprint(s.log[s.LastIndex-1])
 		}
-		for k, m := range s.Configuration.Members {
-			if k == 0 {
-				members = "members"
-			}
-			if m.Role == raft.Voter {
-				members += " " + string(m.ID)
-			} else {
-				members += " (" + string(m.ID) + ")"
-			}
-		}
-		text += fmt.Sprintf("%s@%d %v, vote %s, last %s, commit %d, applied %d", s.ID, s.Term, s.State, vote, last, s.CommitIndex, s.LastApplied)
+		text += fmt.Sprintf("%s@%d %v, vote %s, last %s, commit %d, applied %d",
+			s.ID, s.Term, s.State, vote, last, s.CommitIndex, s.LastApplied)
 		if s.RemovedAt > 0 {
 			text += fmt.Sprintf(", removed at %d", s.RemovedAt)
 		}
-		text += ", " + members + "\n"
+		text += ", " + formatMembers(s.Configuration) + "\n"
+	}
+	return text
+}
+
+// formatMembers lists the members, with the learners in parentheses.
+func formatMembers(c raft.Configuration) string {
+	if len(c.Members) == 0 {
+		return "no members known"
+	}
+	text := "members"
+	for _, m := range c.Members {
+		if m.Role == raft.Voter {
+			text += " " + string(m.ID)
+		} else {
+			text += " (" + string(m.ID) + ")"
+		}
 	}
 	return text
 }

@@ -4,98 +4,103 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"time"
-
-	"dbdb/raft"
 )
 
-// explorer searches one level.
-type explorer struct {
-	level     Level
-	servers   table[*server]
-	messages  table[*message]
-	histories table[*history]
-	outcomes  map[input]outcome
+// This file has the model checker's main loop, a breadth-first search over the states of a cluster.
 
-	visited     []visited // in the order in which they were found
-	seen        map[uint64]struct{}
-	transitions []transition // the result of next
-}
+const (
+	statesPerPoll    = 1024 // how many states the search visits between looks at its context and the clock
+	progressInterval = 10 * time.Second
+)
 
-// input is an event, and the number of the server to which it happens.
-type input struct {
-	server uint32
-	event
-}
-
-// visited is a state, and the number of the one before it.
-type visited struct {
-	cluster
-	before int32
-}
-
-func newExplorer(l Level) *explorer {
-	r := l.renamings()
-	return &explorer{
-		level: l, servers: newTable[*server](r), messages: newTable[*message](r), histories: newTable[*history](r),
-		outcomes: map[input]outcome{}, seen: map[uint64]struct{}{},
-	}
-}
-
-// Explore visits every state of a level: those after one event, after two, and so on. If one breaks a
-// property, it returns the shortest script that leads there.
+// Explore visits every state of a level, and writes its progress to the given writer. If a state breaks a
+// property, Explore returns a script that leads there. No shorter path breaks a property, because the
+// search is breadth-first. Explore returns "" if all properties hold, or if ctx is canceled.
 func Explore(ctx context.Context, l Level, progress io.Writer) (script string) {
-	x, began := newExplorer(l), time.Now()
-	told := began
-	x.visit(x.first(), 0)
-	for k := 0; k < len(x.visited); k++ {
-		for _, t := range x.next(x.visited[k].cluster) {
+	start := time.Now()
+	lastReport := start
+	x := newExplorer(l)
+	x.enqueue(x.initialState(), 0)
+	for k := 0; k < len(x.states); k++ { // The loop appends to x.states.
+		for _, t := range x.next(x.states[k].cluster) {
 			if t.violation != nil {
 				return fmt.Sprintf("# %v\n%s", t.violation, x.script(x.path(k, t)))
 			}
-			x.visit(t.cluster, k)
+			x.enqueue(t.cluster, k)
 		}
-		if k%1024 != 0 {
+		if k%statesPerPoll != 0 {
 			continue
 		}
 		if ctx.Err() != nil {
 			return ""
 		}
-		if time.Since(told) > 10*time.Second {
-			told = time.Now()
-			fmt.Fprintf(progress, "  %s: %d states visited, %d more found\n", l.Name, k, len(x.visited)-k)
+		if time.Since(lastReport) > progressInterval {
+			lastReport = time.Now()
+			fmt.Fprintf(progress, "  %s: %d states visited, %d more found\n", l.Name, k, len(x.states)-k)
 		}
 	}
-	fmt.Fprintf(progress, "Every state of %v was visited: none breaks a safety property.\n  %s: complete, %d states, %.0f s\n",
-		l, l.Name, len(x.visited), time.Since(began).Seconds())
+	const summary = "Every state of %v was visited: none breaks a safety property.\n  %s: complete, %d states, %.0f s\n"
+	fmt.Fprintf(progress, summary, l, l.Name, len(x.states), time.Since(start).Seconds())
 	return ""
 }
 
-// visit adds a state to the list, unless it is there.
-func (x *explorer) visit(c cluster, before int) {
-	h := x.hash(&c)
-	if _, known := x.seen[h]; !known {
-		x.seen[h] = struct{}{}
-		x.visited = append(x.visited, visited{c, int32(before)})
+// explorer holds the data of one level's search.
+type explorer struct {
+	level Level
+
+	// states lists the states in the order in which the search found them, so it is also the search's queue.
+	states []foundState
+	seen   map[uint64]struct{} // the hashes of those states
+
+	// A state refers to the values in these tables (intern.go).
+	servers   table[*server]
+	messages  table[*message]
+	histories table[*history]
+
+	outcomes    map[input]outcome // the cache of the method outcomeOf
+	transitions []transition      // the buffer for the result of the method next
+}
+
+// foundState is a state, with a link to the state from which the search first reached it.
+type foundState struct {
+	cluster
+	parent int32 // an index in explorer.states; the initial state, at index 0, is its own parent
+}
+
+func newExplorer(l Level) *explorer {
+	renamings := l.renamings()
+	return &explorer{
+		level:     l,
+		seen:      map[uint64]struct{}{},
+		servers:   newTable[*server](renamings),
+		messages:  newTable[*message](renamings),
+		histories: newTable[*history](renamings),
+		outcomes:  map[input]outcome{},
 	}
 }
 
-// first is the cluster at its start: the log of each voter has the configuration.
-func (x *explorer) first() (c cluster) {
-	var members raft.Configuration
-	for _, id := range ids[:x.level.Voters] {
-		members.Members = append(members.Members, raft.Member{ID: id, Role: raft.Voter})
+// enqueue adds a state to x.states, unless the search has already found it.
+func (x *explorer) enqueue(c cluster, parent int) {
+	hash := x.hash(&c)
+	if _, isSeen := x.seen[hash]; !isSeen {
+		x.seen[hash] = struct{}{}
+		x.states = append(x.states, foundState{c, int32(parent)})
 	}
-	for place := range x.level.servers() {
-		s := &server{}
-		if place < x.level.Voters {
-			s.disk = raft.Restored{Term: 1, Entries: []raft.Entry{{Index: 1, Term: 1, Kind: raft.EntryConfiguration, Data: members.Encode()}}}
-		}
-		s.core = raft.New(x.level.config(place), s.disk)
-		s.observe()
-		c.servers[place] = x.serverNumber(s)
+}
+
+// path returns the transitions from the initial state to x.states[k], followed by last. To save memory, the
+// search stores no transitions, so path computes each of them again from the parent's state.
+func (x *explorer) path(k int, last transition) []transition {
+	path := []transition{last}
+	for k != 0 {
+		child := x.states[k]
+		choices := x.next(x.states[child.parent].cluster)
+		taken := slices.IndexFunc(choices, func(t transition) bool { return t.cluster == child.cluster })
+		path = append(path, choices[taken])
+		k = int(child.parent)
 	}
-	h := &history{leaders: make([]raft.NodeID, x.level.Terms+1)}
-	c.history = x.histories.number(h, h.encode)
-	return c
+	slices.Reverse(path)
+	return path
 }
