@@ -1,11 +1,10 @@
 package play
 
-import (
-	"dbdb/tests/sim"
-	"dbdb/tests/simdisk"
-)
+import "dbdb/tests/sim"
 
-// This file executes the commands of a script. This comment is the reference of the script language.
+// This file defines the script language. This comment is its reference, and the table below maps each
+// command to its parser in actions.go.
+//
 // N and M stand for a server, such as n1, and "N…" for one or more servers. A command with a word that
 // this reference does not allow is rejected, and has no effect.
 //
@@ -111,10 +110,11 @@ type action func(s *sim.Stage) string
 
 // syntax defines the arguments of a command.
 type syntax struct {
-	form  string // the arguments as an error shows them, with the optional ones in brackets
-	parse func(w *words) action
+	form  string                // the arguments as an error shows them, with the optional ones in brackets
+	parse func(w *words) action // reads the arguments, without acting on them yet
 }
 
+// These forms are too long for the table of commands, or appear in it more than once.
 const (
 	clusterForm = "3 [spares=2] [pre-vote] [check-quorum] [random-timeouts] [seed=7] [inflight=1] [batch=1] " +
 		"[compacting=(n1, n2)] [chunk=64] [term=3] [n1=(1,1,2)] [bare-logs]"
@@ -143,14 +143,13 @@ var commands = map[string]syntax{
 	"heal":      withoutArguments(silent((*sim.Stage).Heal)),
 	"reconnect": {"[" + linksForm + "]", parseReconnect},
 
-	"slow":  {"n1 [log] [files] [own]", parseSlow},
-	"write": onServers((*sim.Stage).Write),
-	"sync":  onServers((*sim.Stage).Sync),
-	"fast":  onServers((*sim.Stage).Fast),
-	"crash": {"n1 … [keeping or killed]", parseCrash},
-	"start": onServers((*sim.Stage).Start),
-	"wipe":  onServers((*sim.Stage).Wipe),
-
+	"slow":    {"n1 [log] [files] [own]", parseSlow},
+	"write":   onServers((*sim.Stage).Write),
+	"sync":    onServers((*sim.Stage).Sync),
+	"fast":    onServers((*sim.Stage).Fast),
+	"crash":   {"n1 … [keeping or killed]", parseCrash},
+	"start":   onServers((*sim.Stage).Start),
+	"wipe":    onServers((*sim.Stage).Wipe),
 	"destroy": onServers((*sim.Stage).Destroy),
 
 	"set":      {"n1 KEY=VALUE [ttl=30] [session=2 slot=0 seq=1]", parseSet},
@@ -175,141 +174,3 @@ var queries = []string{"logs", "status", "messages", "progress", "breakpoint"}
 
 // breakpoint does nothing. A debugger that breaks here stops at a script's command breakpoint.
 func breakpoint(*sim.Stage) {}
-
-// silent returns an action without output.
-func silent(do func(s *sim.Stage)) action {
-	return func(s *sim.Stage) string {
-		do(s)
-		return ""
-	}
-}
-
-func forServers(servers []int, do func(s *sim.Stage, n int)) action {
-	return silent(func(s *sim.Stage) {
-		for _, n := range servers {
-			do(s, n)
-		}
-	})
-}
-
-func forLinks(links []link, do func(s *sim.Stage, from, to int)) action {
-	return silent(func(s *sim.Stage) {
-		for _, l := range links {
-			do(s, l.from, l.to)
-		}
-	})
-}
-
-func withoutArguments(do action) syntax {
-	return syntax{"", func(*words) action { return do }}
-}
-
-func onServers(do func(s *sim.Stage, n int)) syntax {
-	return syntax{"n1 …", func(w *words) action { return forServers(w.servers(), do) }}
-}
-
-func onKey(do func(s *sim.Stage, n int, key string)) syntax {
-	return syntax{"n1 KEY", func(w *words) action {
-		n := w.server()
-		key := w.word()
-		return silent(func(s *sim.Stage) { do(s, n, key) })
-	}}
-}
-
-func aboutPeer(do func(s *sim.Stage, at, peer int)) syntax {
-	return syntax{"n2 at n1", func(w *words) action {
-		peer := w.server()
-		w.expect("at")
-		at := w.server()
-		return silent(func(s *sim.Stage) { do(s, at, peer) })
-	}}
-}
-
-func onMessages(do func(s *sim.Stage, which sim.Select) (selected int)) syntax {
-	return syntax{filtersForm + " [one or nth=2]", func(w *words) action {
-		which := w.filters()
-		if w.flag("one") {
-			which.Nth = 1
-		} else {
-			which.Nth = w.filterNumber("nth")
-		}
-		return func(s *sim.Stage) string {
-			selected := do(s, which)
-			return choose(selected == 0, noSuchMessage, "")
-		}
-	}}
-}
-
-func parseTick(w *words) action {
-	n := w.server()
-	ticks := number(w.word())
-	return silent(func(s *sim.Stage) { s.Tick(n, ticks) })
-}
-
-func parseRun(w *words) action {
-	ticks := number(w.word())
-	return silent(func(s *sim.Stage) { s.Run(ticks) })
-}
-
-func parseHold(w *words) action {
-	which := w.filters()
-	return silent(func(s *sim.Stage) { s.Hold(which) })
-}
-
-func parseCut(w *words) action { return forLinks(w.links(), (*sim.Stage).Cut) }
-
-func parseReconnect(w *words) action {
-	if len(w.left) > 0 {
-		return forLinks(w.links(), (*sim.Stage).Reconnect)
-	}
-	return silent(func(s *sim.Stage) {
-		for from := 1; from <= s.Servers(); from++ {
-			for to := 1; to <= s.Servers(); to++ {
-				s.Reconnect(from, to)
-			}
-		}
-	})
-}
-
-func parseSlow(w *words) action {
-	n := w.server()
-	all := len(w.left) == 0
-	log, files, own := w.flag("log"), w.flag("files"), w.flag("own")
-	return silent(func(s *sim.Stage) { s.Slow(n, all || log, all || files, own) })
-}
-
-func parseCrash(w *words) action {
-	policy := simdisk.LoseUnsynced
-	switch {
-	case w.flag("keeping"):
-		policy = simdisk.KeepAll
-	case w.flag("killed"):
-		policy = simdisk.KillProcess
-	}
-	return forServers(w.servers(), func(s *sim.Stage, n int) { s.Crash(n, policy) })
-}
-
-func parseSet(w *words) action {
-	n := w.server()
-	pair := w.next()
-	if len(pair.Vals) == 0 {
-		misuse("the key %q has no value", pair.Key)
-	}
-	request := w.request()
-	return silent(func(s *sim.Stage) { s.SetAs(n, request, pair.Key, joined(pair.Vals)) })
-}
-
-func parseOpen(w *words) action {
-	n := w.server()
-	return silent(func(s *sim.Stage) { s.Open(n) })
-}
-
-func parseTransfer(w *words) action {
-	w.expect("to")
-	return aboutPeer((*sim.Stage).Transfer).parse(w)
-}
-
-func parseProgress(w *words) action {
-	n := w.server()
-	return func(s *sim.Stage) string { return s.Progress(n) }
-}

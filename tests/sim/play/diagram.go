@@ -2,8 +2,6 @@ package play
 
 import (
 	"fmt"
-	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -11,31 +9,32 @@ import (
 	"dbdb/tests/sim"
 )
 
-// This file draws a script as a sequence diagram. lanes.go lays the diagram out.
+// This file plays a script, and turns its commands and their events into the rows of a sequence diagram.
+// lanes.go lays the rows out as text.
 
-// Draw plays a script and draws it, with the logs and the failed check at its end. With recover, all
-// faults then end, and the cluster must recover.
-func (s Script) Draw(recover bool) (diagram string, f *sim.Failure) {
-	return s.draw(&Player{}, recover)
+// Draw plays a script and draws it. The final logs and the failed check, if any, follow the diagram. With
+// recovery, all faults end after the script, and the cluster must become available again.
+func (s Script) Draw(withRecovery bool) (diagram string, f *sim.Failure) {
+	return s.draw(&Player{}, withRecovery)
 }
 
 // DrawLanes is Draw with recovery, and with the option Player.PromisesOnly.
 func (s Script) DrawLanes(promisesOnly bool) (diagram string, f *sim.Failure) {
-	return s.draw(&Player{PromisesOnly: promisesOnly}, true)
+	return s.draw(&Player{PromisesOnly: promisesOnly}, WithRecovery)
 }
 
-func (s Script) draw(p *Player, recover bool) (diagram string, f *sim.Failure) {
-	if len(s) == 0 || commandName(s[0]) != "cluster" {
+func (s Script) draw(p *Player, withRecovery bool) (diagram string, f *sim.Failure) {
+	if !s.startsWithCluster() {
 		return noCluster + "\n", nil
 	}
 	d := &drawing{title: s[0]}
 	p.Watch = d.watch
 	output := p.Do(s[0])
-	if p.Stage == nil {
+	if p.Stage == nil { // The command cluster is invalid, and the output says why.
 		return output + "\n", nil
 	}
 	text := Legend + "\n\n"
-	if strings.Contains(s[0], "term=") { // there is more in the logs than the first entry
+	if strings.Contains(s[0], "term=") { // The script may have set initial logs, which the reader needs.
 		text += p.Stage.Logs() + "\n"
 	}
 	for _, line := range s[1:] {
@@ -50,72 +49,14 @@ func (s Script) draw(p *Player, recover bool) (diagram string, f *sim.Failure) {
 		}
 	}
 	text += d.String() + "\n" + p.Stage.Logs()
-	inScript := p.failed()
-	if f = p.end(recover); f != nil {
-		when := choose(inScript, "", "when all faults end: ")
-		text += "\n" + paragraph(fmt.Sprintf("CHECK FAILED: %s%s: %s", when, f.Check, firstLine(f.Detail))) + "\n"
+	failedInScript := p.failed()
+	f = p.end(withRecovery)
+	if f != nil {
+		when := choose(failedInScript, "", "when all faults end: ")
+		verdict := fmt.Sprintf("CHECK FAILED: %s%s: %s", when, f.Check, firstLine(f.Detail))
+		text += "\n" + paragraph(verdict) + "\n"
 	}
 	return text, f
-}
-
-// Counterexample says how to make a failing script a file of tests/scripts, and then draws the script.
-// The failed check comes last, where a terminal shows it.
-func (s Script) Counterexample(found string) string {
-	diagram, f := s.Draw(true)
-	if f == nil {
-		return diagram
-	}
-	file := "01-" + strings.Trim(noLetters.ReplaceAllString(strings.ToLower(f.Check), "-"), "-")
-	return fmt.Sprintf(`%d steps. As a script of tests/scripts:
-
-mkdir -p tests/scripts/99-found
-cat > tests/scripts/99-found/%s.txt <<'END'
-%sEND
-go test ./tests/scripts -run TestScripts/99-found/01 -rewrite
-
--rewrite adds the output. With -lanes instead, the test draws the script.
-
-To play it in the browser:
-
-%s
-
-%s%s`, len(s)-1, file, s.File(found, f), s.Playground(), diagram, s.whereItFails(f))
-}
-
-// whereItFails points to the code behind a failure: the calls that led to a panic, and the last rules
-// that the servers followed in the script.
-func (s Script) whereItFails(f *sim.Failure) string {
-	const maxRules = 4
-	var rules []string
-	p := &Player{Watch: func(e sim.StageEvent) {
-		if e.Kind == sim.Transition {
-			rules = append(rules, fmt.Sprintf("  %v  raft/%s\n", e, e.Source))
-		}
-	}}
-	p.play(s)
-	p.end(false)
-	_, text, _ := strings.Cut(f.Error()+"\n", "\n")
-	if p.failed() && len(rules) > 0 {
-		text += "The last rules before that:\n" + strings.Join(rules[max(0, len(rules)-maxRules):], "")
-	}
-	return text
-}
-
-// Playground is a command that opens the script in a browser, at the step before the last.
-func (s Script) Playground() string {
-	address := fmt.Sprintf("#free/%d", max(len(s)-2, 0))
-	for _, line := range s {
-		address += "/" + url.QueryEscape(line)
-	}
-	return "go run ./tests/study/playground -open '" + address + "'"
-}
-
-var noLetters = regexp.MustCompile(`[^a-z0-9]+`)
-
-// File is the script as a file of tests/scripts, without output.
-func (s Script) File(found string, f *sim.Failure) string {
-	text := fmt.Sprintf("%s Fails the check %q: %s.", found, f.Check, firstLine(f.Detail))
-	return "# " + strings.ReplaceAll(paragraph(text), "\n", "\n# ") + "\n" + s.String()
 }
 
 // Legend explains a diagram.
@@ -125,39 +66,34 @@ F3 L3 C3 P3: follower, leader, candidate, pre-candidate of term 3, which does wh
 // drawing turns the commands of a script, and the events that they cause, into a Diagram.
 type drawing struct {
 	Diagram
-	title string // the script's first command
-	step  string // a command that has not been drawn yet
-	steps int    // the number of commands after the first
+	title    string // the script's first command
+	pending  string // the current command, until it has its first row
+	commands int    // the number of commands so far, not counting the title
 }
 
 // begin is called before each command but the first.
 func (d *drawing) begin(command string) {
 	d.flush()
-	d.steps++
-	d.step = command
+	d.commands++
+	d.pending = command
 }
 
 // flush draws the current command in a row of its own, unless the command has been drawn already.
 func (d *drawing) flush() {
-	if d.step != "" {
-		d.add(Row{Text: d.step})
+	if d.pending != "" {
+		d.add(Row{Text: d.pending})
 	}
 }
 
-// watch draws an event, and then updates the lane of its server.
+// watch draws an event, and then updates the lane of its server. The events of the command cluster only
+// set up the lanes, and a failed check is reported below the diagram.
 func (d *drawing) watch(e sim.StageEvent) {
-	for _, s := range []sim.ServerRef{e.At, e.Peer} {
-		for s.Number > len(d.Lanes) {
-			d.Lanes = append(d.Lanes, Lane{})
-		}
-		if s.Number > 0 {
-			d.Lanes[s.Number-1].Name = s.Name
-		}
-	}
-	if d.steps > 0 && e.Kind != sim.Broken {
+	d.nameLane(e.At)
+	d.nameLane(e.Peer)
+	if d.commands > 0 && e.Kind != sim.Broken {
 		d.draw(e)
 	}
-	if e.At.Number == 0 {
+	if e.At.Number == noServer {
 		return
 	}
 	lane := &d.Lanes[e.At.Number-1]
@@ -171,6 +107,17 @@ func (d *drawing) watch(e sim.StageEvent) {
 	case sim.Crashed:
 		lane.Up = false
 	}
+}
+
+// nameLane makes sure that a server has a lane with its name.
+func (d *drawing) nameLane(server sim.ServerRef) {
+	if server.Number == noServer {
+		return
+	}
+	for len(d.Lanes) < server.Number {
+		d.Lanes = append(d.Lanes, Lane{})
+	}
+	d.Lanes[server.Number-1].Name = server.Name
 }
 
 // draw adds the rows of an event. An arrow replaces the command that delivered or lost its message.
@@ -227,43 +174,25 @@ func (d *drawing) mergeWithRowAbove(e sim.StageEvent) bool {
 
 // add adds a row. The first row of a command has the command's number in its margin.
 func (d *drawing) add(r Row) {
-	if d.step != "" {
-		r.Margin = fmt.Sprintf("%3d", d.steps)
-		d.step = ""
+	if d.pending != "" {
+		r.Margin = fmt.Sprintf("%3d", d.commands)
+		d.pending = ""
 	}
 	d.Add(r)
 }
 
+// String returns the title and the diagram. Where three or more receivers of a message are all of the other
+// servers, it abbreviates their names to "all".
 func (d *drawing) String() string {
 	d.flush()
+	otherServers := len(d.Lanes) - 1
 	for k := range d.rows {
 		r := &d.rows[k]
 		message, receivers, _ := strings.Cut(r.Text, sentTo)
-		goesToAll := strings.Count(receivers, ",") == len(d.Lanes)-2
-		if r.Mark == MarkSent && len(d.Lanes) > 3 && goesToAll {
+		receiverCount := strings.Count(receivers, ",") + 1
+		if r.Mark == MarkSent && receiverCount == otherServers && receiverCount >= 3 {
 			r.Text = message + sentTo + "all"
 		}
 	}
 	return paragraph(d.title) + "\n\n" + d.Diagram.String()
-}
-
-// paragraph breaks a text into lines that are not longer than a diagram.
-func paragraph(text string) string {
-	lines := wrap(text, diagramWidth-len("# "))
-	for k := range lines {
-		lines[k] = strings.TrimSpace(lines[k])
-	}
-	return strings.Join(lines, "\n")
-}
-
-func choose(yes bool, a, b string) string {
-	if yes {
-		return a
-	}
-	return b
-}
-
-func firstLine(text string) string {
-	line, _, _ := strings.Cut(text, "\n")
-	return line
 }

@@ -6,8 +6,22 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
+// These tests check the sequence diagrams that Script.Draw makes.
+
+// The script has an arrow in each direction, a lost message, a crash and a restart.
 func TestDiagram(t *testing.T) {
-	diagram, failure := Script{"cluster 3", "timeout n1", "lose RequestVote n1->n2", "deliver RequestVote", "crash n2", "deliver RequestVoteReply", "heartbeat n1", "deliver Heartbeat n1->n2", "start n2"}.Draw(true)
+	script := Script{
+		"cluster 3",
+		"timeout n1",
+		"lose RequestVote n1->n2",
+		"deliver RequestVote",
+		"crash n2",
+		"deliver RequestVoteReply",
+		"heartbeat n1",
+		"deliver Heartbeat n1->n2",
+		"start n2",
+	}
+	diagram, failure := script.Draw(WithRecovery)
 	assert.Nil(t, failure)
 	assert.Equal(t, Legend+"\n\n"+golden, diagram, "if the new diagram is intended, edit the constant golden below")
 }
@@ -51,9 +65,16 @@ n3@2      1
 
 func TestScriptWithoutServersHasNoDiagram(t *testing.T) {
 	for _, s := range []Script{nil, {"timeout n1"}} {
-		diagram, failure := s.Draw(true)
+		diagram, failure := s.Draw(WithRecovery)
 		assert.Equal(t, "a script begins with the command cluster\n", diagram)
 		assert.Nil(t, failure)
+	}
+}
+
+func TestDiagramShowsAMistypedCommand(t *testing.T) {
+	for _, s := range []Script{{"cluster 3 now"}, {"cluster 3", "settle now"}} {
+		diagram, _ := s.Draw(WithoutRecovery)
+		assert.Contains(t, diagram, `error: unexpected "now"`)
 	}
 }
 

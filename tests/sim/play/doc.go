@@ -17,27 +17,45 @@
 //   - A film records the events and the resulting state for each command. The web UI in
 //     tests/study/playground draws films.
 //   - A schedule is a randomly generated script.
+//   - To shrink a failing script is to remove whatever its failure does not need.
 //
 // # Reading order
 //
 // These files run a script:
 //
-//   - commands.go: the reference of the script language, and the execution of each command.
-//   - script.go: scripts, and the Player that runs them.
-//   - parse.go: the arguments of commands.
+//	commands.go        the reference of the script language, and the table of commands
+//	script.go          scripts, and the Player that runs them
+//	actions.go         the action of each command
+//	parse.go           single words among a command's arguments
+//	arguments.go       links, message filters and options
+//	scenes.go          the format of script files
 //
-// The other files are:
+// These files find failing scripts, and present them:
 //
-//   - narration.go: script files, and the narration in their comments.
-//   - film.go: films.
-//   - moves.go: the commands that the web UI offers as buttons.
-//   - witness.go: the reasons for decisions, which it checks against the state of the cluster.
-//   - why.go: explanations of why a server rejects a request or is waiting.
-//   - headline.go: the summary of a running cluster.
-//   - places.go: the line of code behind each rule and each log line.
-//   - schedule.go: random scripts.
-//   - recording.go: scripts from recorded runs.
-//   - shrink.go: the search for a shorter script that fails the same check.
-//   - simpler.go: the text edits that simplify a command or remove a server.
-//   - diagram.go and lanes.go: text diagrams, with a lane for each server.
+//	schedule.go        random scripts
+//	randomcommands.go  the single commands of a random script
+//	recording.go       scripts from recorded runs
+//	shrink.go          the search for a shorter script that fails the same check
+//	shrinkpasses.go    the edits that the search tries
+//	simpler.go         the text of a simpler command, or of a script with fewer servers
+//	counterexample.go  the report on a failing script
+//	diagram.go         a script's events as the rows of a diagram
+//	lanes.go           the layout of a diagram, with a lane for each server
+//	text.go            helpers that format text
+//
+// These files serve the web UI:
+//
+//	film.go            the contents of a film
+//	camera.go          recording a film
+//	playon.go          a film that continues after a failed check
+//	narration.go       the narration in a script's comments
+//	moves.go           the commands that the web UI offers as buttons
+//	headline.go        the summary of a running cluster
+//	witness.go         the record of messages and votes, against which reasons are checked
+//	accounts.go        why a server made a decision
+//	why.go             why a server rejected a request
+//	waiting.go         what a server is waiting for
+//	serverstate.go     questions about a server's state
+//	places.go          finding the line of code behind a rule or a log line
+//	placetable.go      the statement behind each rule and each log line
 package play

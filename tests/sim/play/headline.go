@@ -3,51 +3,56 @@ package play
 import (
 	"fmt"
 	"slices"
-	"strings"
 
-	"dbdb/raft"
 	"dbdb/tests/sim"
 )
 
-// This file sums up the state of a running cluster: whether it can commit, and if not, why. A headline
-// promises no winner, because that depends on the timers.
+// This file writes the headline, a short text in which the web UI sums up a running cluster: whether it can
+// commit, and if not, why. A headline never names the winner of a future election, which depends on the timers.
 
 // cluster is the state that a headline describes.
 type cluster struct {
 	up      []sim.ServerState // the running servers
-	leaders []sim.ServerState // the leader of the latest term comes first
-	cuts    [][2]int
+	leaders []sim.ServerState // the servers that act as leaders, sorted from the latest term to the oldest
+	cuts    [][2]int          // the blocked links, each as sender and receiver
 }
 
 // headline returns a sentence or two about the cluster, and one more if a candidate waits unusually long.
 func headline(servers []sim.ServerState, cuts [][2]int) []string {
 	c := cluster{cuts: cuts}
 	for _, n := range servers {
-		if n.Role != "down" && n.Role != "wiped" {
+		if n.Role != roleDown && n.Role != roleWiped {
 			c.up = append(c.up, n)
 		}
-		if n.Role == "leader" {
+		if isLeader(n) {
 			c.leaders = append(c.leaders, n)
 		}
 	}
 	slices.SortFunc(c.leaders, func(a, b sim.ServerState) int { return int(b.Term) - int(a.Term) })
 
 	lines := []string{c.summary()}
-	k := slices.IndexFunc(c.up, func(n sim.ServerState) bool { return n.Timer.IsLong && n.Role == "candidate" })
+	k := slices.IndexFunc(c.up, func(n sim.ServerState) bool { return n.Timer.IsLong && isCandidate(n) })
 	if k >= 0 {
-		const format = "%s waits %d ms, not 150 to 300: a candidate doubles its timeout after a failed election, to at most four times the usual one."
-		lines = append(lines, fmt.Sprintf(format, c.up[k].Name, c.up[k].Timer.Timeout*10))
+		lines = append(lines, explainLongTimeout(c.up[k]))
 	}
 	return lines
 }
 
+func explainLongTimeout(candidate sim.ServerState) string {
+	const millisecondsPerTick = 10
+	const format = "%s waits %d ms, not 150 to 300: " +
+		"a candidate doubles its timeout after a failed election, to at most four times the usual one."
+	return fmt.Sprintf(format, candidate.Name, candidate.Timer.Timeout*millisecondsPerTick)
+}
+
+// summary describes the gravest problem of the cluster, or says that all is well.
 func (c cluster) summary() string {
-	k := slices.IndexFunc(c.up, func(n sim.ServerState) bool { return n.Voter })
+	firstVoter := slices.IndexFunc(c.up, func(n sim.ServerState) bool { return n.Voter })
 	switch {
-	case k < 0:
+	case firstVoter < 0:
 		return "No member is up. Start a server."
 	case !slices.ContainsFunc(c.up, c.reachesMajority):
-		return c.standstill(c.up[k])
+		return c.standstill(c.up[firstVoter])
 	case len(c.leaders) == 0:
 		return "There is no leader. A server whose timer runs out requests votes, and needs a majority."
 	case len(c.leaders) > 1:
@@ -56,10 +61,12 @@ func (c cluster) summary() string {
 	return c.leadership(c.leaders[0])
 }
 
-// standstill describes a cluster in which no server reaches a majority, by the configuration of one member.
+// standstill describes a cluster in which no server reaches a majority. It takes the numbers from the
+// configuration of the given member.
 func (c cluster) standstill(member sim.ServerState) string {
 	text := fmt.Sprintf("No server reaches a majority, %d of %d. ", member.Quorum, len(member.Voters))
-	if running := c.voters(member, func(sim.ServerState) bool { return true }); len(running) < member.Quorum {
+	running := c.voters(member, func(sim.ServerState) bool { return true })
+	if len(running) < member.Quorum {
 		text = fmt.Sprintf("No majority is up: it takes %d of %d servers. ", member.Quorum, len(member.Voters))
 	}
 	if len(c.leaders) > 0 {
@@ -67,27 +74,30 @@ func (c cluster) standstill(member sim.ServerState) string {
 	} else {
 		text += "No write can commit."
 	}
-	if slices.ContainsFunc(c.up, func(n sim.ServerState) bool { return n.Role == "candidate" }) {
+	if slices.ContainsFunc(c.up, isCandidate) {
 		text += " Each failed election only raises the term."
 	}
 	return text
 }
 
-// rivalry describes two servers that both act as the leader.
+// rivalry describes two servers that both act as the leader. The term of stale is not later than that of current.
 func (c cluster) rivalry(current, stale sim.ServerState) string {
 	if current.Term == stale.Term {
-		return fmt.Sprintf("%s and %s both lead term %d, although a term may have only one leader.", current.Name, stale.Name, current.Term)
+		const format = "%s and %s both lead term %d, although a term may have only one leader."
+		return fmt.Sprintf(format, current.Name, stale.Name, current.Term)
 	}
 	if len(c.deposers(stale)) > 0 {
-		return fmt.Sprintf("Two leaders, but not for long: %s must step down as soon as it hears of term %d, which %s leads.",
-			stale.Name, current.Term, current.Name)
+		const format = "Two leaders, but not for long: %s must step down as soon as it hears of term %d, which %s leads."
+		return fmt.Sprintf(format, stale.Name, current.Term, current.Name)
 	}
 	if obstacle := c.obstacle(current); obstacle != "" {
 		return obstacle
 	}
-	return fmt.Sprintf("Two leaders, but of different terms, which is safe: only %s, of term %d, reaches a majority and can commit. "+
-		"%s, of term %d, reaches only %d of %d servers%s, so its clients wait.",
-		current.Name, current.Term, stale.Name, stale.Term, c.reach(stale), len(stale.Voters), choose(stale.Voter, ", itself included", ""))
+	const format = "Two leaders, but of different terms, which is safe: " +
+		"only %s, of term %d, reaches a majority and can commit. " +
+		"%s, of term %d, reaches only %d of %d servers%s, so its clients wait."
+	itself := choose(stale.Voter, ", itself included", "")
+	return fmt.Sprintf(format, current.Name, current.Term, stale.Name, stale.Term, c.reach(stale), len(stale.Voters), itself)
 }
 
 // leadership describes a cluster with one leader.
@@ -96,9 +106,9 @@ func (c cluster) leadership(leader sim.ServerState) string {
 		return obstacle
 	}
 	if leaderless := c.leaderless(); len(leaderless) > 0 {
-		return fmt.Sprintf("%s reaches a majority and can commit for now. %s", leader.Name, expiring(leaderless))
+		return fmt.Sprintf("%s reaches a majority and can commit for now. %s", leader.Name, announceElection(leaderless))
 	}
-	return fmt.Sprintf("%s leads, and its heartbeats refill the timers. Write to it, crash it, or partition the network.", leader.Name)
+	return leader.Name + " leads, and its heartbeats refill the timers. Write to it, crash it, or partition the network."
 }
 
 // obstacle says what may keep a leader from committing, or returns "".
@@ -116,41 +126,44 @@ func (c cluster) obstacle(leader sim.ServerState) string {
 			leader.Name, leader.Quorum, len(leader.Voters), c.reach(leader))
 	}
 	if !c.reachesMajority(leader) {
-		outlook := "Heartbeats still arrive, so no timer runs out until a leader steps down: that is what the quorum check is for (thesis §6.2)."
-		if leaderless := c.leaderless(); len(leaderless) > 0 {
-			outlook = expiring(leaderless)
-		}
-		return fmt.Sprintf("%s still leads, but is in touch with only %d of %d servers, itself included, so it can commit no new write. %s",
-			leader.Name, c.reach(leader), len(leader.Voters), outlook)
+		return c.minorityLeader(leader)
 	}
-	prompt := c.voters(leader, func(n sim.ServerState) bool { return c.areConnected(leader, n) && !n.Slow })
-	if len(prompt) < leader.Quorum {
+	withFastDisks := c.voters(leader, func(n sim.ServerState) bool { return c.areConnected(leader, n) && !n.Slow })
+	if len(withFastDisks) < leader.Quorum {
 		return leader.Name + " leads, but can commit no new write until a slow disk syncs."
 	}
 	return ""
 }
 
-func expiring(names []string) string {
+// minorityLeader describes a leader that does not reach a majority, and says what will end that state.
+func (c cluster) minorityLeader(leader sim.ServerState) string {
+	outlook := "Heartbeats still arrive, so no timer runs out until a leader steps down: " +
+		"that is what the quorum check is for (thesis §6.2)."
+	if leaderless := c.leaderless(); len(leaderless) > 0 {
+		outlook = announceElection(leaderless)
+	}
+	const format = "%s still leads, but is in touch with only %d of %d servers, itself included, " +
+		"so it can commit no new write. %s"
+	return fmt.Sprintf(format, leader.Name, c.reach(leader), len(leader.Voters), outlook)
+}
+
+// announceElection says that the timers of the named servers will run out.
+func announceElection(names []string) string {
 	return fmt.Sprintf("No heartbeat refills the timer at %s, so a server will ask for votes.", Listed(names))
 }
 
-// Listed joins one or more words, as in "n1, n2 and n3".
-func Listed(words []string) string {
-	last := len(words) - 1
-	return choose(last == 0, "", strings.Join(words[:last], ", ")+" and ") + words[last]
-}
-
-// voters returns the running voters that match, in a server's own configuration.
-func (c cluster) voters(of sim.ServerState, matches func(sim.ServerState) bool) []sim.ServerState {
+// voters returns the running servers that match, and that are voters in the configuration of observer.
+func (c cluster) voters(observer sim.ServerState, matches func(sim.ServerState) bool) []sim.ServerState {
 	return slices.DeleteFunc(slices.Clone(c.up), func(n sim.ServerState) bool {
-		return !slices.Contains(of.Voters, raft.NodeID(n.Name)) || !matches(n)
+		return !hasVoter(observer, n.Name) || !matches(n)
 	})
 }
 
 // deposers returns the servers from which a leader will learn of a higher term, in a reply or in a heartbeat.
 func (c cluster) deposers(leader sim.ServerState) []sim.ServerState {
 	return c.voters(leader, func(n sim.ServerState) bool {
-		return n.Term > leader.Term && (c.heartbeatsReach(n, leader) || c.areConnected(leader, n))
+		isHeard := c.heartbeatsReach(n, leader) || c.areConnected(leader, n)
+		return n.Term > leader.Term && isHeard
 	})
 }
 
@@ -160,7 +173,7 @@ func (c cluster) leaderless() (names []string) {
 		isHeard := func(leader sim.ServerState) bool {
 			return leader.Term >= n.Term && c.heartbeatsReach(leader, n)
 		}
-		if n.MayCampaign && n.Role != "leader" && !slices.ContainsFunc(c.leaders, isHeard) {
+		if n.MayCampaign && !isLeader(n) && !slices.ContainsFunc(c.leaders, isHeard) {
 			names = append(names, n.Name)
 		}
 	}
@@ -169,7 +182,7 @@ func (c cluster) leaderless() (names []string) {
 
 // heartbeatsReach reports whether one server's heartbeats arrive at another. A removed server gets none.
 func (c cluster) heartbeatsReach(from, to sim.ServerState) bool {
-	return from.Role == "leader" && slices.Contains(from.Voters, raft.NodeID(to.Name)) && c.canSend(from, to)
+	return isLeader(from) && hasVoter(from, to.Name) && c.canSend(from, to)
 }
 
 func (c cluster) reachesMajority(n sim.ServerState) bool { return c.reach(n) >= n.Quorum }

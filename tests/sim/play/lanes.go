@@ -38,16 +38,16 @@ type Row struct {
 
 	// An arrow is drawn if From differs from To.
 	From, To int
-	Lost     bool
+	Lost     bool // whether the arrow ends in a cross
 }
 
-// drawnRow is a Row with the lanes that it was added to.
+// drawnRow is a Row, with a copy of the lanes as they were when the row was added.
 type drawnRow struct {
 	Row
 	lanes []Lane
 }
 
-// The marks of events. A transition of the core has a RoleMark instead.
+// These marks stand for events. If a server follows one of Raft's rules, its lane shows a RoleMark instead.
 const (
 	MarkSent    = "○"
 	MarkSaved   = "▪"
@@ -55,17 +55,26 @@ const (
 	MarkOther   = "•"
 )
 
-var roleLetters = map[raft.State]string{raft.Follower: "F", raft.PreCandidate: "P", raft.Candidate: "C", raft.Leader: "L"}
+var roleLetters = map[raft.State]string{
+	raft.Follower:     "F",
+	raft.PreCandidate: "P",
+	raft.Candidate:    "C",
+	raft.Leader:       "L",
+}
 
-// RoleMark returns the role and the term of the server that makes a transition, such as "L3".
+// RoleMark returns the role and the term of the server that follows a rule, such as "L3".
 func RoleMark(e raft.Event) string { return roleLetters[e.State] + fmt.Sprint(e.Term) }
 
 // These widths are in columns.
 const (
-	diagramWidth = 100 // of the margin, the lanes and the text
-	marginWidth  = 6
-	sourceColumn = 80 // where a row's Source begins; the text of such a row ends earlier
+	diagramWidth    = 100 // the margin, the lanes and the text together
+	laneWidth       = 8
+	narrowLaneWidth = 6 // used if there are more than maxWideLanes, to leave room for the text
+	marginWidth     = 6
+	sourceColumn    = 80 // where a row's Source begins; the text of such a row ends earlier
 )
+
+const maxWideLanes = 5
 
 // Add adds a row at the bottom.
 func (d *Diagram) Add(r Row) { d.rows = append(d.rows, drawnRow{r, slices.Clone(d.Lanes)}) }
@@ -85,11 +94,11 @@ func (d *Diagram) String() string {
 	return b.String()
 }
 
-// column returns the position of a server's lane.
+// column returns the column of a server's lane.
 func (d *Diagram) column(server int) int {
-	width := 8
-	if len(d.Lanes) > 5 {
-		width = 6
+	width := laneWidth
+	if len(d.Lanes) > maxWideLanes {
+		width = narrowLaneWidth
 	}
 	return marginWidth + width*(server-1)
 }
@@ -102,7 +111,8 @@ func (d *Diagram) write(b *strings.Builder, r drawnRow) {
 	if r.Source != "" {
 		textEnd = sourceColumn - 1
 	}
-	for k, text := range wrap(r.Text, textEnd-d.textColumn()) {
+	textLines := wrap(r.Text, textEnd-d.textColumn())
+	for k, text := range textLines {
 		line := newCanvas(diagramWidth + len(r.Source))
 		for server, lane := range r.lanes {
 			line.put(d.column(server+1), lane.stroke())
@@ -139,7 +149,8 @@ func (d *Diagram) drawArrow(line canvas, r drawnRow) {
 	left := d.column(min(r.From, r.To))
 	right := d.column(max(r.From, r.To))
 	for c := left + 1; c < right; c++ {
-		line[c] = choose(line[c] == " ", "─", "┼")
+		crossesLane := line[c] != " "
+		line[c] = choose(crossesLane, "┼", "─")
 	}
 	pointsRight := r.From < r.To
 	tail, head := left, right-1
@@ -156,7 +167,10 @@ func (d *Diagram) drawArrow(line canvas, r drawnRow) {
 	default:
 		line[tail] = choose(pointsRight, "├", "┤")
 	}
-	line[head] = choose(r.Lost, "╳", choose(pointsRight, "▶", "◀"))
+	line[head] = choose(pointsRight, "▶", "◀")
+	if r.Lost {
+		line[head] = "╳"
+	}
 }
 
 // canvas is one line of a diagram, with one character per column.
@@ -175,24 +189,3 @@ func (line canvas) put(column int, text string) {
 }
 
 func (line canvas) String() string { return strings.TrimRight(strings.Join(line, ""), " ") }
-
-// wrap breaks a text into lines, and indents all but the first. It shortens a word that is longer
-// than a line.
-func wrap(text string, width int) []string {
-	const indent = "    "
-	longestWord := width - len(indent)
-	var lines []string
-	line := ""
-	for _, word := range strings.SplitAfter(text, " ") {
-		if utf8.RuneCountInString(word) > longestWord {
-			word = string([]rune(word)[:longestWord-2]) + "… "
-		}
-		fits := utf8.RuneCountInString(line+strings.TrimRight(word, " ")) <= width
-		if line != "" && !fits {
-			lines = append(lines, line)
-			line = indent
-		}
-		line += word
-	}
-	return append(lines, line)
-}

@@ -18,19 +18,19 @@ type Move struct {
 	Rare    bool   `json:"rare,omitempty"` // whether the move is too rarely needed for a button of its own
 }
 
-// moves lists the available moves. value is the value that the next write will use, and isCut says
-// whether any link is cut.
-func moves(s *sim.Stage, value int, isCut bool) []Move {
+// moves lists the moves of each server, and then the moves of the whole cluster. nextValue is the value for a
+// new write, and hasCuts says whether any link is cut.
+func moves(s *sim.Stage, nextValue int, hasCuts bool) []Move {
 	all := []Move{}
 	for n := 1; n <= s.Servers(); n++ {
-		m := serverMoves{s: s, n: s.Server(n)}
-		m.addAll(value)
+		m := serverMoves{stage: s, server: s.Server(n)}
+		m.addAll(nextValue)
 		all = append(all, m.moves...)
 	}
 	if len(s.InFlight()) > 0 {
 		all = append(all, Move{Command: "deliver"}, Move{Command: "settle"})
 	}
-	if isCut {
+	if hasCuts {
 		return append(all, Move{Command: "reconnect"})
 	}
 	if s.Servers() > 1 {
@@ -39,100 +39,106 @@ func moves(s *sim.Stage, value int, isCut bool) []Move {
 	return all
 }
 
-// partition returns a command that puts a leader into the largest minority, so that the majority elects another.
+// partition returns a command that splits the cluster. It puts a leader into the largest possible minority, so
+// that the majority elects another leader. Without a leader, n1 takes that place.
 func partition(s *sim.Stage) string {
-	first := 1
-	for n := 1; n <= s.Servers(); n++ {
+	count := s.Servers()
+	leader := 1
+	for n := 1; n <= count; n++ {
 		if s.Server(n).Leads {
-			first = n
+			leader = n
 		}
 	}
-	size := max(1, (s.Servers()-1)/2)
-	var minority, majority string
-	for n := 1; n <= s.Servers(); n++ {
-		placesAfterFirst := (n - first + s.Servers()) % s.Servers()
-		if placesAfterFirst < size {
-			minority += fmt.Sprintf(" n%d", n)
+	// The minority consists of the leader and the servers after it, wrapping around to n1.
+	minoritySize := max(1, (count-1)/2)
+	var minority, majority []string
+	for n := 1; n <= count; n++ {
+		distanceFromLeader := (n - leader + count) % count
+		if distanceFromLeader < minoritySize {
+			minority = append(minority, serverName(n))
 		} else {
-			majority += fmt.Sprintf(" n%d", n)
+			majority = append(majority, serverName(n))
 		}
 	}
-	return "cut" + minority + " |" + majority
+	return "cut " + strings.Join(minority, " ") + " | " + strings.Join(majority, " ")
 }
 
 // serverMoves collects the moves of one server.
 type serverMoves struct {
-	s     *sim.Stage
-	n     sim.Server
-	moves []Move
+	stage  *sim.Stage
+	server sim.Server
+	moves  []Move
 }
 
-// These constants name the first argument of add.
-const (
-	frequent = false
-	rare     = true
-)
-
-// add appends a move. It replaces %n in the command with the server's name.
-func (m *serverMoves) add(isRare bool, label, command string) {
-	command = strings.ReplaceAll(command, "%n", fmt.Sprintf("n%d", m.n.Number))
-	m.moves = append(m.moves, Move{At: m.n.Number, Label: label, Command: command, Rare: isRare})
+func (m *serverMoves) add(label, command string) {
+	m.moves = append(m.moves, Move{At: m.server.Number, Label: label, Command: command})
 }
 
-func (m *serverMoves) addAll(value int) {
-	switch {
-	case m.n.Wiped:
+func (m *serverMoves) addRare(label, command string) {
+	m.moves = append(m.moves, Move{At: m.server.Number, Label: label, Command: command, Rare: true})
+}
+
+// addAll appends the moves that make sense in the server's state.
+func (m *serverMoves) addAll(nextValue int) {
+	if m.server.Wiped {
 		return
-	case !m.n.Up:
-		m.add(frequent, "start", "start %n")
+	}
+	name := serverName(m.server.Number)
+	if !m.server.Up {
+		m.add("start", "start "+name)
 		return
-	case m.n.Leads:
-		m.add(frequent, "heartbeat", "heartbeat %n")
-	default:
-		m.add(frequent, "time out", "timeout %n")
 	}
-	// A server that is not the leader rejects the write.
-	m.add(!m.n.Leads, fmt.Sprintf("write x=%d", value), fmt.Sprintf("set %%n x=%d", value))
-	if m.n.Slow {
-		m.add(frequent, "sync", "sync %n")
-		m.add(frequent, "fast disk", "fast %n")
+	write := fmt.Sprintf("x=%d", nextValue)
+	if m.server.Leads {
+		m.add("heartbeat", "heartbeat "+name)
+		m.add("write "+write, "set "+name+" "+write)
+	} else {
+		m.add("time out", "timeout "+name)
+		m.addRare("write "+write, "set "+name+" "+write) // The server will reject the write.
 	}
-	m.add(frequent, "crash", "crash %n")
-	if others := m.reachable(); others != "" {
-		m.add(frequent, "isolate", "cut %n"+others)
+	if m.server.Slow {
+		m.add("sync", "sync "+name)
+		m.add("fast disk", "fast "+name)
 	}
-	m.add(rare, "read x", "get %n x")
-	if !m.n.Slow {
-		m.add(rare, "slow disk", "slow %n")
+	m.add("crash", "crash "+name)
+	if others := m.reachable(); len(others) > 0 {
+		m.add("isolate", "cut "+name+" "+strings.Join(others, " "))
 	}
-	if m.n.Leads {
+	m.addRare("read x", "get "+name+" x")
+	if !m.server.Slow {
+		m.addRare("slow disk", "slow "+name)
+	}
+	if m.server.Leads {
 		m.addMembershipMoves()
 	}
 }
 
 // addMembershipMoves appends a leader's moves that add a server, remove a server or transfer leadership.
 func (m *serverMoves) addMembershipMoves() {
-	for n := 1; n <= m.s.Servers(); n++ {
-		server := m.s.Server(n)
-		switch {
-		case server.Wiped:
-		case !server.Wanted:
-			m.add(rare, fmt.Sprintf("add n%d", n), fmt.Sprintf("add n%d at %%n", n))
-		default:
-			m.add(rare, fmt.Sprintf("remove n%d", n), fmt.Sprintf("remove n%d at %%n", n))
-			if n != m.n.Number {
-				m.add(rare, fmt.Sprintf("transfer leadership to n%d", n), fmt.Sprintf("transfer to n%d at %%n", n))
-			}
+	atLeader := " at " + serverName(m.server.Number)
+	for n := 1; n <= m.stage.Servers(); n++ {
+		other := m.stage.Server(n)
+		if other.Wiped {
+			continue
+		}
+		name := serverName(n)
+		if !other.Wanted { // The server is a spare, or the operator has removed it.
+			m.addRare("add "+name, "add "+name+atLeader)
+			continue
+		}
+		m.addRare("remove "+name, "remove "+name+atLeader)
+		if n != m.server.Number {
+			m.addRare("transfer leadership to "+name, "transfer to "+name+atLeader)
 		}
 	}
 }
 
-// reachable returns the names of the other servers to which this server can send, each preceded by
-// a space, as in " n1 n2".
-func (m *serverMoves) reachable() (names string) {
-	for n := 1; n <= m.s.Servers(); n++ {
-		if n != m.n.Number && !m.s.Server(n).Wiped && !m.s.IsCut(m.n.Number, n) {
-			names += fmt.Sprintf(" n%d", n)
+// reachable returns the names of the other servers to which this server can send.
+func (m *serverMoves) reachable() (names []string) {
+	for n := 1; n <= m.stage.Servers(); n++ {
+		isOther := n != m.server.Number && !m.stage.Server(n).Wiped
+		if isOther && !m.stage.IsCut(m.server.Number, n) {
+			names = append(names, serverName(n))
 		}
 	}
 	return names

@@ -1,13 +1,9 @@
 package play
 
-import (
-	"fmt"
-	"slices"
-	"strings"
-)
+import "strings"
 
-// This file splits a script file into its commands, and parses the comments above each command as
-// narration for the web UI.
+// This file parses the comments above a script's command as narration, which the web UI in
+// tests/study/playground shows beside the command's step.
 
 // Narration is the content of the comments above a command. A comment may begin with a prefix:
 //
@@ -55,67 +51,14 @@ type Answer struct {
 	Reply string `json:"reply"` // the explanation that the user sees after choosing this answer
 }
 
+// drawingIndent marks a comment as a row of a drawing.
 const drawingIndent = "  "
 
-// scene is a command of a script with the comments above it.
-type scene struct {
-	comments []string // each without its leading #
-	command  string
-	quiet    bool // whether the word quietly applies to the command
-}
-
-// parseScenes parses a file of tests/scripts, or a plain list of commands. It skips output and
-// queries. It also returns the comments that follow the last command.
-func parseScenes(text string) (scenes []scene, end []string) {
-	var comments []string
-	// A line "----" starts output, and a line "quietly" starts a block of quiet commands. An empty
-	// line ends both.
-	inOutput, inQuietBlock := false, false
-	text = strings.TrimPrefix(text, "\ufeff") // Notepad may write a byte order mark.
-	for line := range strings.Lines(text) {
-		line = strings.TrimSpace(line)
-		comment, isComment := strings.CutPrefix(line, "#")
-		switch {
-		case line == "----":
-			inOutput = true
-		case line == "":
-			inOutput, inQuietBlock = false, false
-		case line == "quietly":
-			inQuietBlock = true
-		case inOutput || slices.Contains(queries, commandName(line)):
-		case strings.HasPrefix(line, "# "+drawingIndent):
-			comments = append(comments, strings.TrimPrefix(line, "# "))
-		case isComment:
-			comments = append(comments, strings.TrimSpace(comment))
-		default:
-			command, isQuiet := strings.CutSuffix(line, " quietly")
-			scenes = append(scenes, scene{comments, command, inQuietBlock || isQuiet})
-			comments = nil
-		}
-	}
-	return scenes, comments
-}
-
-// Narrated reduces a file of tests/scripts to its comments and commands, one per line. The web UI
-// loads scripts in this form.
-func Narrated(text string) string {
-	var b strings.Builder
-	scenes, end := parseScenes(text)
-	for _, scene := range append(scenes, scene{comments: end}) {
-		for _, comment := range scene.comments {
-			fmt.Fprintf(&b, "# %s\n", comment)
-		}
-		if scene.command != "" {
-			fmt.Fprintln(&b, scene.command+choose(scene.quiet, " quietly", ""))
-		}
-	}
-	return b.String()
-}
-
+// narrate parses the comments above one command. They come without their leading #.
 func narrate(comments []string) (n Narration) {
 	for _, line := range comments {
 		prefix, text, _ := strings.Cut(line, " ")
-		q := n.Question
+		hasQuestion := n.Question != nil // Before a question, the prefixes of answers are ordinary text.
 		switch {
 		case prefix == "?":
 			n.Question = &Question{Text: text, Answers: []Answer{}}
@@ -124,19 +67,15 @@ func narrate(comments []string) (n Narration) {
 		case line == "@ timers":
 			n.ShowsTimers = true
 		case strings.HasPrefix(line, "@ hide "):
-			n.Hides = strings.Fields(text)[1:]
+			n.Hides = strings.Fields(strings.TrimPrefix(line, "@ hide "))
 		case strings.HasPrefix(line, "@ show "):
-			n.Shows = strings.Fields(text)[1:]
+			n.Shows = strings.Fields(strings.TrimPrefix(line, "@ show "))
 		case prefix == ">":
 			n.Instead = strings.TrimSpace(n.Instead + " " + text)
-		case q != nil && (prefix == "-" || prefix == "+"):
-			q.Answers = append(q.Answers, Answer{Text: text, Right: prefix == "+"})
-		case q != nil && prefix == "=":
-			for k := range q.Answers {
-				if a := &q.Answers[k]; a.Reply == "" {
-					a.Reply = text
-				}
-			}
+		case hasQuestion && (prefix == "-" || prefix == "+"):
+			n.Question.Answers = append(n.Question.Answers, Answer{Text: text, Right: prefix == "+"})
+		case hasQuestion && prefix == "=":
+			n.Question.explainAnswers(text)
 		case strings.HasPrefix(line, drawingIndent):
 			n.Note = strings.TrimSuffix(n.Note, "\n") + "\n" + line + "\n"
 		case line == "": // An empty comment starts a new paragraph.
@@ -145,6 +84,17 @@ func narrate(comments []string) (n Narration) {
 			n.Note += line + " "
 		}
 	}
-	n.Note = strings.Trim(strings.ReplaceAll(n.Note+"\n", " \n", "\n"), "\n")
+	// Each comment has added a space, which must not remain at the end of a paragraph.
+	n.Note = strings.ReplaceAll(n.Note+"\n", " \n", "\n")
+	n.Note = strings.Trim(n.Note, "\n")
 	return n
+}
+
+// explainAnswers gives the explanation to each answer that has none yet.
+func (q *Question) explainAnswers(explanation string) {
+	for k, answer := range q.Answers {
+		if answer.Reply == "" {
+			q.Answers[k].Reply = explanation
+		}
+	}
 }

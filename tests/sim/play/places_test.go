@@ -14,6 +14,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// These tests check that the tables in placetable.go still match the project's code.
+
+// enterShippedProject changes to the project's root. It skips the test while a student takes the course, because
+// the student's exercises.go then replaces some of the methods.
 func enterShippedProject(t *testing.T) {
 	t.Chdir("../../..")
 	inCore, _ := filepath.Glob("raft/exercises.go")
@@ -23,46 +27,61 @@ func enterShippedProject(t *testing.T) {
 	}
 }
 
+// codeAt returns the text of a line of the project.
 func codeAt(t *testing.T, place Place) string {
 	text, err := os.ReadFile(place.File)
 	require.NoError(t, err)
 	return strings.Split(string(text), "\n")[place.Line-1]
 }
 
+// For each rule in a lesson, the playground must show the code that implements the rule, and not the call that
+// only traces it.
 func TestNoLessonPointsAtATraceCall(t *testing.T) {
 	enterShippedProject(t)
 	places := Places(os.DirFS("."))
 	assert.Equal(t, "advanceCommitIndex", places[string(raft.RuleCommit)].Method)
-	lessons, _ := filepath.Glob("tests/scripts/00-lessons/[^.]*.txt")
+	lessons, err := filepath.Glob("tests/scripts/00-lessons/[^.]*.txt")
+	require.NoError(t, err)
 	require.NotEmpty(t, lessons)
-	var camera Camera
-	defer camera.Close()
+
 	for _, lesson := range lessons {
-		script, err := os.ReadFile(lesson)
-		require.NoError(t, err)
-		for _, step := range camera.Film(string(script)).Steps {
-			for _, e := range step.Events {
-				if e.Rule == "" {
-					continue
-				}
-				place, found := places[e.Rule]
-				require.True(t, found, "%s: name the method of rule %q in places.go", lesson, e.Rule)
-				require.NotContains(t, codeAt(t, place), ".trace(", "%s: rule %q", lesson, e.Rule)
-			}
+		for _, rule := range rulesIn(t, lesson) {
+			place, found := places[rule]
+			require.True(t, found, "%s: name the method of rule %q in placetable.go", lesson, rule)
+			require.NotContains(t, codeAt(t, place), ".trace(", "%s: rule %q", lesson, rule)
 		}
 	}
 }
 
+// rulesIn plays a script file, and returns the rules that the servers follow.
+func rulesIn(t *testing.T, file string) (rules []string) {
+	script, err := os.ReadFile(file)
+	require.NoError(t, err)
+	var camera Camera
+	defer camera.Close()
+	film := camera.Film(string(script))
+	for _, step := range film.Steps {
+		for _, e := range step.Events {
+			if e.Rule != "" {
+				rules = append(rules, e.Rule)
+			}
+		}
+	}
+	return rules
+}
+
+// If a statement has changed, find falls back to the first line of its method. This test reports that.
 func TestEachStatementExists(t *testing.T) {
 	if testing.Short() {
 		t.Skip("a statement that a student rewrites must not fail make test")
 	}
 	enterShippedProject(t)
 	statements := slices.Collect(maps.Values(ruleStatements))
-	for _, s := range slices.AppendSeq(statements, maps.Values(logStatements)) {
+	statements = slices.AppendSeq(statements, maps.Values(logStatements))
+	for _, s := range statements {
 		place, found := s.find(os.DirFS("."))
-		if assert.True(t, found, "update %v in places.go", s) {
-			assert.Contains(t, codeAt(t, place), s.text, "update %v in places.go", s)
+		if assert.True(t, found, "update %v in placetable.go", s) {
+			assert.Contains(t, codeAt(t, place), s.text, "update %v in placetable.go", s)
 			assert.NotContains(t, codeAt(t, place), ".trace(")
 		}
 	}

@@ -15,23 +15,31 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
+// This file checks that headlines come true. A headline is the web UI's summary of a cluster (headline.go), and
+// often predicts something, such as that a leader can commit.
+
 var headlinesFlag = flag.Int("headlines", 300, "the number of random scripts whose headlines are checked")
 
-// predictions pairs the words of a headline with a check of what happens next. A pattern may capture a server's number.
-var predictions = []struct {
+// prediction pairs the words of a headline with a check of what happens next. If the pattern captures a server's
+// number, the check gets that number.
+type prediction struct {
 	pattern string
 	holds   func(f *future, server int) bool
-}{
+}
+
+var predictions = []prediction{
 	{`n(\d)(?:, of term \d+,)? (?:reaches a majority and can commit|leads, and its heartbeats)`, (*future).commitsAtOnce},
 	{`n(\d)[^.]* (?:can commit no new write|so its clients wait)`, (*future).neverCommits},
 	{`n(\d)(?: steps down as soon|, the leader of term \d+, must step down)`, (*future).stepsDown},
-	{`No write can commit`, func(f *future, _ int) bool { return !f.sees(raft.RuleCommit) }},
-	{`will ask for votes`, func(f *future, _ int) bool { return f.sees(raft.RuleTimeout, raft.RuleElectionFailed) }},
+	{`No write can commit`, (*future).nobodyCommits},
+	{`will ask for votes`, (*future).someTimerFires},
 	{`no timer runs out|heartbeats refill the timers`, (*future).staysCalm},
 }
 
+// The test injects random faults, and reads the resulting headline. For each prediction in the headline, it
+// replays the script, lets the cluster go on, and expects the prediction to hold.
 func TestHeadlinePredictsWhatHappens(t *testing.T) {
-	checked := map[string]int{}
+	timesChecked := map[string]int{}
 	for seed := range *headlinesFlag {
 		script := randomFaults(rand.New(rand.NewPCG(uint64(seed), 0)))
 		headline := lastStep(strings.Join(script, "\n")).Headline[0]
@@ -40,46 +48,66 @@ func TestHeadlinePredictsWhatHappens(t *testing.T) {
 			if match == nil {
 				continue
 			}
-			checked[p.pattern]++
-			server := 0
+			timesChecked[p.pattern]++
+			server := noServer
 			if len(match) > 1 {
 				server = number(match[1])
 			}
 			f := futureOf(script)
-			assert.True(t, p.holds(f, server), "%q is false in: %s\n%s", match[0], headline, script.Playground())
-			assert.Nil(t, f.end(false))
+			holds := p.holds(f, server)
+			assert.True(t, holds, "%q is false in: %s\n%s", match[0], headline, script.Playground())
+			assert.Nil(t, f.end(WithoutRecovery))
 		}
 	}
-	assert.Len(t, checked, len(predictions), "each kind of prediction occurs")
-	t.Log(checked)
+	assert.Len(t, timesChecked, len(predictions), "each kind of prediction occurs")
+	t.Log(timesChecked)
 }
 
-// randomFaults returns a script such as a user of Play might make, with many one-way cuts.
+// randomFaults returns a script such as a user of the playground might make, with many one-way cuts.
 func randomFaults(r *rand.Rand) Script {
 	size := 3 + r.IntN(3)
 	options := oneOf(r, "", "", " pre-vote", " pre-vote check-quorum")
-	script := Script{fmt.Sprintf("cluster %d random-timeouts seed=%d%s", size, r.IntN(1000), options), "timeout n1", "run 10"}
-	for range 1 + r.IntN(8) {
-		order := r.Perm(size)
-		command := oneOf(r, "cut A->B", "cut B->A", "cut A->B", "cut A B", "reconnect A B", "crash B", "start B", "set A x=", "slow B",
-			oneOf(r, "remove B at A", "remove A at A", "transfer to B at A"))
-		a := oneOf(r, 0, order[0]) // The first leader is hit most often.
-		others := slices.DeleteFunc(order, func(b int) bool { return b == a })
-		for _, b := range others[:oneOf(r, 1, 1, size-1)] {
-			script = append(script, strings.NewReplacer("A", fmt.Sprint("n", a+1), "B", fmt.Sprint("n", b+1)).Replace(command))
-		}
+	cluster := fmt.Sprintf("cluster %d random-timeouts seed=%d%s", size, r.IntN(1000), options)
+	script := Script{cluster, "timeout n1", "run 10"}
+	faults := 1 + r.IntN(8)
+	for range faults {
+		script = append(script, randomFault(r, size)...)
 		script = append(script, fmt.Sprint("run ", oneOf(r, 0, 3, 40)))
 	}
 	return script
 }
 
-// future continues a script.
+// randomFault returns the commands of one fault. The fault involves a server A, and either one other server B or
+// each of the other servers in turn.
+func randomFault(r *rand.Rand, size int) (commands []string) {
+	shuffled := r.Perm(size) // These indexes start at 0, so 0 stands for n1.
+	operation := oneOf(r, "remove B at A", "remove A at A", "transfer to B at A")
+	template := oneOf(r,
+		"cut A->B", "cut B->A", "cut A->B", "cut A B", "reconnect A B",
+		"crash B", "start B", "set A x=", "slow B", operation)
+
+	firstLeader, anyServer := 0, shuffled[0]
+	a := oneOf(r, firstLeader, anyServer)
+	others := slices.DeleteFunc(shuffled, func(b int) bool { return b == a })
+	count := oneOf(r, 1, 1, len(others))
+	for _, b := range others[:count] {
+		names := strings.NewReplacer("A", serverName(a+1), "B", serverName(b+1))
+		commands = append(commands, names.Replace(template))
+	}
+	return commands
+}
+
+// longWait is two seconds in ticks, which is longer than any election timeout.
+const longWait = 200
+
+// future is a cluster that has played a script, with the events that have happened since.
 type future struct {
 	Player
 	events []sim.StageEvent
 }
 
-// futureOf drops the messages in flight, because a headline describes only the servers and their links.
+// futureOf plays a script. It then drops the messages in flight, because a headline describes only the
+// servers and their links.
 func futureOf(script Script) *future {
 	f := &future{}
 	f.Watch = func(e sim.StageEvent) { f.events = append(f.events, e) }
@@ -89,9 +117,9 @@ func futureOf(script Script) *future {
 	return f
 }
 
-// first lets two seconds pass, and returns the first of the rules that a server follows.
-func (f *future) first(rules ...raft.Rule) raft.Rule {
-	f.Stage.Run(200)
+// firstRule waits, and returns the first of the given rules that any server has followed, or "".
+func (f *future) firstRule(rules ...raft.Rule) raft.Rule {
+	f.Stage.Run(longWait)
 	for _, e := range f.events {
 		if slices.Contains(rules, e.Event.Rule) {
 			return e.Event.Rule
@@ -100,9 +128,14 @@ func (f *future) first(rules ...raft.Rule) raft.Rule {
 	return ""
 }
 
-func (f *future) sees(rules ...raft.Rule) bool {
+func (f *future) nobodyCommits(int) bool {
 	f.syncDisks()
-	return f.first(rules...) != ""
+	return f.firstRule(raft.RuleCommit) == ""
+}
+
+func (f *future) someTimerFires(int) bool {
+	f.syncDisks()
+	return f.firstRule(raft.RuleTimeout, raft.RuleElectionFailed) != ""
 }
 
 // syncDisks keeps a slow disk from postponing a prediction for ever.
@@ -119,14 +152,16 @@ func (f *future) commitsWithin(leader, ticks int) bool {
 	f.play(Script{fmt.Sprintf("set n%d y=1", leader), fmt.Sprintf("heartbeat n%d", leader), "settle"})
 	f.Stage.Run(ticks)
 	return slices.ContainsFunc(f.events, func(e sim.StageEvent) bool {
-		return e.Event.Rule == raft.RuleCommit && e.Event.Term == before.Term && int(e.Event.Index) > len(before.Log)
+		isNewEntry := int(e.Event.Index) > len(before.Log)
+		return e.Event.Rule == raft.RuleCommit && e.Event.Term == before.Term && isNewEntry
 	})
 }
 
 func (f *future) commitsAtOnce(leader int) bool { return f.commitsWithin(leader, 0) }
 
-func (f *future) neverCommits(leader int) bool { return !f.commitsWithin(leader, 200) }
+func (f *future) neverCommits(leader int) bool { return !f.commitsWithin(leader, longWait) }
 
+// stepsDown reports whether a leader learns of a higher term within one round of heartbeats.
 func (f *future) stepsDown(leader int) bool {
 	term := f.Stage.State(leader).Term
 	f.syncDisks()
@@ -143,20 +178,12 @@ func (f *future) sendHeartbeats() {
 
 // staysCalm reports whether, after the next heartbeat, no timer runs out before a leader steps down.
 func (f *future) staysCalm(int) bool {
-	leaders := func() (count int) {
-		for n := range f.Stage.Servers() {
-			if f.Stage.Server(n + 1).Leads {
-				count++
-			}
-		}
-		return count
-	}
-	before := leaders()
+	before := countLeaders(f.Stage)
 	f.syncDisks()
 	f.sendHeartbeats()
-	if before > 1 && leaders() < before {
-		return true
+	if before > 1 && countLeaders(f.Stage) < before {
+		return true // One of several leaders has stepped down, which ends the prediction.
 	}
-	rule := f.first(raft.RuleTimeout, raft.RuleElectionFailed, raft.RuleQuorumLost)
+	rule := f.firstRule(raft.RuleTimeout, raft.RuleElectionFailed, raft.RuleQuorumLost)
 	return rule == "" || rule == raft.RuleQuorumLost
 }

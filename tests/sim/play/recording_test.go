@@ -13,40 +13,48 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestRecordings plays recorded runs of the simulator by hand. It prints the shortest script of
-// a run that fails: -from=SEED -seeds=1.
+// This file tests the conversion of recorded runs of package sim into scripts.
+
+// TestRecordings runs seeds of package sim, and replays each run as a script. It expects that neither the run nor
+// the replay fails a check. If either fails, the test prints a shrunk script. To shrink one seed, pass
+// -from=SEED -seeds=1.
 func TestRecordings(t *testing.T) {
-	won, committed := 0, 0
-	seeds := uint64(cmp.Or(*seedsFlag, 3))
-	for seed := *fromFlag; seed < *fromFlag+seeds; seed++ {
-		res := sim.Run(sim.Options{Seed: seed, Record: true})
-		if res.Failure != nil {
-			submitRecording(t, seed, res.Failure)
-			reportRecording(t, res)
+	const defaultSeeds, maxCommands = 3, 2000
+	elections, commits := 0, 0
+	countProgress := func(e sim.StageEvent) {
+		switch e.Event.Rule {
+		case raft.RuleWonElection:
+			elections++
+		case raft.RuleCommit:
+			commits++
 		}
-		p := &Player{Watch: func(h sim.StageEvent) {
-			switch h.Event.Rule {
-			case raft.RuleWonElection:
-				won++
-			case raft.RuleCommit:
-				committed++
-			}
-		}}
-		script := Script(res.Recording[:min(len(res.Recording), 2000)]).adapted()
+	}
+	seeds := uint64(cmp.Or(*seedsFlag, defaultSeeds))
+	for seed := *fromFlag; seed < *fromFlag+seeds; seed++ {
+		run := sim.Run(sim.Options{Seed: seed, Record: true})
+		if run.Failure != nil {
+			submitRecording(t, seed, run.Failure)
+			reportRecording(t, run)
+		}
+
+		recorded := Script(run.Recording[:min(len(run.Recording), maxCommands)])
+		script := recorded.repaired()
+		p := &Player{Watch: countProgress}
 		p.play(script)
-		if failure := p.end(true); failure != nil {
+		failure := p.end(WithRecovery)
+		if failure != nil {
 			submitRecording(t, seed, failure)
 			reportSeed(t, seed, script, failure)
 		}
 	}
-	// The replays of the first three seeds are known to make progress. Those of other seeds need not.
-	if *fromFlag == 1 && seeds >= 3 {
-		assert.Positive(t, won)
-		assert.Positive(t, committed)
+	// The replays of the default seeds are known to make progress. A replay of another seed may make none.
+	if *fromFlag == 1 && seeds >= defaultSeeds {
+		assert.Positive(t, elections)
+		assert.Positive(t, commits)
 	}
 }
 
-// submitRecording tells make partition the kind of a failure. All seeds before this one have passed.
+// submitRecording passes a failure on to the verdict of "make partition". All earlier seeds have passed.
 func submitRecording(t *testing.T, seed uint64, failure *sim.Failure) {
 	tally := verdict.Tally{Unit: "recordings", Runs: int(seed - *fromFlag)}
 	tally.Add(failure.Finding(seed, rerun("TestRecordings", seed)))
@@ -58,14 +66,17 @@ The recording has the order of messages, timeouts and crashes. It omits the exac
 server's clock, on which a lease depends, and all pauses, disk faults, batched inputs and conditions
 of writes. The timeline above shows the original run instead.`
 
+// reportRecording ends the test. It shows a failed run as a shrunk script or, if no script fails, as a timeline.
 func reportRecording(t *testing.T, res sim.Result) {
 	script := FromRecording(&res)
 	if script == nil {
-		t.Fatalf("%s\n%s\n\n%v\n\nTo see all events: go test ./tests/sim -run TestSim -seed=%d -all -v", res.Timeline(), whyNoScript, res.Failure, res.Seed)
+		command := fmt.Sprintf("go test ./tests/sim -run TestSim -seed=%d -all -v", res.Seed)
+		t.Fatalf("%s\n%s\n\n%v\n\nTo see all events: %s", res.Timeline(), whyNoScript, res.Failure, command)
 	}
 	reportSeed(t, res.Seed, script, res.Failure)
 }
 
+// reportSeed ends the test with a seed's failing script.
 func reportSeed(t *testing.T, seed uint64, script Script, failure *sim.Failure) {
 	repeat := "\nTo repeat it: " + rerun("TestRecordings", seed)
 	report(t, script, failure, fmt.Sprintf("Found with seed %d.", seed), repeat)
@@ -73,20 +84,32 @@ func reportSeed(t *testing.T, seed uint64, script Script, failure *sim.Failure) 
 
 // A replay can diverge from its recording, and then names sessions that nobody opened.
 func TestWriteOfAnUnopenedSessionBreaksNoCheck(t *testing.T) {
-	for _, session := range []int{2, 3, 9} { // the leader's no-op, the write itself, a later index
+	// A session's ID is the index of the entry that opened the session.
+	const noopIndex, ownIndex, futureIndex = 2, 3, 9
+	for _, session := range []int{noopIndex, ownIndex, futureIndex} {
 		write := Script{"cluster 3", "timeout n1", "settle", fmt.Sprintf("set n1 x=1 session=%d seq=1", session)}
-		assert.Nil(t, write.Play(true), "committed during recovery")
-		assert.Nil(t, append(write, "settle").Play(false), "committed in the script")
+		assert.Nil(t, write.Play(WithRecovery), "committed during recovery")
+		assert.Nil(t, append(write, "settle").Play(WithoutRecovery), "committed in the script")
 	}
 }
 
 // A replay that has diverged can also end while the removal of its last member is pending.
 func TestPendingRemovalOfAllServersBreaksNoCheck(t *testing.T) {
-	assert.Nil(t, Script{"cluster 1", "slow n1 log", "timeout n1", "sync n1", "remove n1 at n1"}.Play(true))
-	assert.Nil(t, Script{"cluster 2", "timeout n1", "settle", "remove n1 at n1", "remove n2 at n1"}.Play(true))
+	oneServer := Script{"cluster 1", "slow n1 log", "timeout n1", "sync n1", "remove n1 at n1"}
+	assert.Nil(t, oneServer.Play(WithRecovery))
+
+	twoServers := Script{"cluster 2", "timeout n1", "settle", "remove n1 at n1", "remove n2 at n1"}
+	assert.Nil(t, twoServers.Play(WithRecovery))
 }
 
 func TestMissingMessageIsReplacedByASimilarOne(t *testing.T) {
-	s := Script{"cluster 3", "timeout n1", "deliver one RequestVote n1->n2 term=7 index=1", "deliver one AppendEntriesReply n2->n1 term=7", "deliver one Heartbeat n3->n2"}
-	assert.Equal(t, Script{"cluster 3", "timeout n1", "deliver one RequestVote n1->n2", "deliver one n2->n1"}, s.adapted())
+	script := Script{
+		"cluster 3",
+		"timeout n1",
+		"deliver one RequestVote n1->n2 term=7 index=1", // The real request has another term.
+		"deliver one AppendEntriesReply n2->n1 term=7",  // The real reply has another type.
+		"deliver one Heartbeat n3->n2",                  // This link has no message.
+	}
+	want := Script{"cluster 3", "timeout n1", "deliver one RequestVote n1->n2", "deliver one n2->n1"}
+	assert.Equal(t, want, script.repaired())
 }

@@ -9,7 +9,8 @@ import (
 	"dbdb/tests/sim"
 )
 
-// This file generates random scripts, called schedules.
+// This file generates random scripts, called schedules. It chooses a schedule's cluster, its mix of commands
+// and its phases. randomcommands.go chooses the single commands.
 
 // Schedule generates and runs the random script of a seed, and then checks that the cluster recovers.
 // without lists commands, and options of the command cluster, that the script should avoid.
@@ -52,38 +53,46 @@ type schedule struct {
 	onlyVotes bool   // whether only RequestVote, PreVote and their replies are eligible
 }
 
-// weight is the relative probability of a command.
+// weight is the relative probability of a command within one schedule.
 type weight struct {
 	name  string
 	share int
 }
 
-// optional lists the commands that only some schedules use. Here, share is the number of schedules
-// out of 8 that use the command.
-var optional = []weight{
+// optionalCommands lists the commands that only some schedules use.
+var optionalCommands = []struct {
+	name    string
+	eighths int // how many schedules out of 8 use the command
+}{
 	{"set", 6}, {"heartbeat", 5}, {"crash", 4}, {"lose", 3}, {"repeat", 4}, {"expire", 3},
 	{"settle", 3}, {"cut", 2}, {"heal", 2}, {"tick", 3}, {"get", 4},
 	{"add", 5}, {"remove", 5}, {"transfer", 3}, {"slow", 4},
 }
 
-// oneOf returns a random element of choices.
+// oneIn returns true with a probability of 1/n.
+func (s *schedule) oneIn(n int) bool { return s.IntN(n) == 0 }
+
+// oneOf returns a random element of choices. A repeated element is more likely.
 func oneOf[T any](r random, choices ...T) T { return choices[r.IntN(len(choices))] }
 
+// newSchedule draws the settings that hold for the whole schedule, and starts its cluster.
 func newSchedule(p *Player, r random, without []string) *schedule {
 	s := &schedule{Player: p, random: r, without: without}
 	s.addWeight("deliver", oneOf(r, 8, 15, 30))
 	s.addWeight("timeout", oneOf(r, 1, 2, 4))
 	s.addWeight("start", 2)
-	for _, k := range optional {
-		if r.IntN(8) < k.share && s.allows(k.name) {
-			s.addWeight(k.name, 1+r.IntN(4))
-			if k.name == "slow" {
-				s.addWeight("sync", 2)
-				s.addWeight("fast", 1)
-			}
+	for _, command := range optionalCommands {
+		isDrawn := r.IntN(8) < command.eighths
+		if !isDrawn || !s.allows(command.name) {
+			continue
+		}
+		s.addWeight(command.name, 1+r.IntN(4))
+		if command.name == "slow" { // A slow disk makes no progress without these commands.
+			s.addWeight("sync", 2)
+			s.addWeight("fast", 1)
 		}
 	}
-	s.newestFirst = r.IntN(2) == 0
+	s.newestFirst = s.oneIn(2)
 	s.window = oneOf(r, 1, 3, 5, 20, 1000)
 	s.maxPhase = oneOf(r, 0, 10, 20, 40, 80)
 	s.do(s.cluster())
@@ -98,19 +107,20 @@ func (s *schedule) cluster() string {
 		spares = 0
 	}
 	inflight := oneOf(s, 1, 2, 4, 16)
-	batch := oneOf(s, 1, 1<<20)
-	line := fmt.Sprintf("%s inflight=%d batch=%d", clusterSize{voters, spares}.join(nil), inflight, batch)
-	if s.IntN(4) == 0 && s.allows("pre-vote") {
+	batchBytes := oneOf(s, 1, 1<<20) // A request carries either one entry or all entries.
+	size := clusterSize{voters: voters, spares: spares}
+	line := size.command(fmt.Sprintf("inflight=%d", inflight), fmt.Sprintf("batch=%d", batchBytes))
+	if s.oneIn(4) && s.allows("pre-vote") {
 		line += " pre-vote"
 	}
-	if s.IntN(4) == 0 && s.allows("check-quorum") {
+	if s.oneIn(4) && s.allows("check-quorum") {
 		line += " check-quorum"
 	}
-	if s.IntN(2) == 0 && s.allows("compacting") {
+	if s.oneIn(2) && s.allows("compacting") {
 		var names []string
 		for n := 1; n <= voters+spares; n++ {
-			if s.IntN(2) == 0 {
-				names = append(names, fmt.Sprintf("n%d", n))
+			if s.oneIn(2) {
+				names = append(names, serverName(n))
 			}
 		}
 		if len(names) > 0 {
@@ -140,7 +150,7 @@ func (s *schedule) play() *sim.Failure {
 			break
 		}
 	}
-	return s.end(true)
+	return s.end(WithRecovery)
 }
 
 // isOutOfChoices reports whether the choices come from a fuzzer's input, and that input is used up.
@@ -160,155 +170,16 @@ func (s *schedule) do(line string) {
 
 // beginPhase chooses the next phase's length and group, and may fire an election timer in the group.
 func (s *schedule) beginPhase() {
+	isRestricted := s.maxPhase > 0
 	s.remaining = 2 + s.IntN(max(10, s.maxPhase))
-	s.onlyVotes = s.maxPhase > 0 && s.IntN(3) == 0
+	s.onlyVotes = isRestricted && s.oneIn(3)
 	s.group = make([]bool, s.Stage.Servers())
-	all := s.maxPhase == 0 || s.IntN(4) == 0
+	includesAll := !isRestricted || s.oneIn(4)
 	for k := range s.group {
-		s.group[k] = all || s.IntN(2) == 0
+		s.group[k] = includesAll || s.oneIn(2)
 	}
-	if line := s.command("timeout"); line != "" && s.IntN(2) == 0 {
-		s.do(line)
+	timeout := s.command("timeout")
+	if timeout != "" && s.oneIn(2) {
+		s.do(timeout)
 	}
-}
-
-// nextCommand returns a random command that is possible in the current state. After ten failed
-// attempts, it falls back to commands that are valid in every state.
-func (s *schedule) nextCommand() string {
-	for range 10 {
-		line := s.command(s.weightedName())
-		if line != "" {
-			return line
-		}
-	}
-	fallbacks := []string{"timeout n%d", "heartbeat n%d", "tick n%d 5"}
-	if s.allows("start") {
-		fallbacks = append(fallbacks, "start n%d")
-	}
-	return s.server(oneOf(s, fallbacks...), func(n sim.Server) bool { return !n.Wiped })
-}
-
-// weightedName returns the name of a random command, with probabilities according to s.weights.
-func (s *schedule) weightedName() string {
-	k := s.IntN(s.totalWeight)
-	for _, w := range s.weights {
-		if k < w.share {
-			return w.name
-		}
-		k -= w.share
-	}
-	panic("the weights do not add up to totalWeight")
-}
-
-// command returns a command with the given name and random arguments, or "" if it finds none that is
-// possible in the current state.
-func (s *schedule) command(name string) string {
-	up := func(n sim.Server) bool { return n.Up }
-	leads := func(n sim.Server) bool { return n.Leads }
-	switch name {
-	case "deliver", "repeat", "lose":
-		return s.message(name)
-	case "expire":
-		if calls := s.Stage.Unanswered(); len(calls) > 0 {
-			return "expire " + calls[0].Among(calls).String()
-		}
-		return ""
-	case "timeout":
-		return s.server("timeout n%d", func(n sim.Server) bool { return n.Up && !n.Leads && s.group[n.Number-1] })
-	case "heartbeat":
-		return s.server("heartbeat n%d", leads)
-	case "start":
-		return s.server("start n%d", func(n sim.Server) bool { return !n.Up && !n.Wiped })
-	case "tick":
-		return s.server("tick n%d 5", up)
-	case "set":
-		// Every write has a unique value, so that the checks can tell which write a read has seen.
-		s.lastValue++
-		return s.server(fmt.Sprintf("set n%%d x=%d", s.lastValue), func(n sim.Server) bool { return n.Up && (n.Leads || s.IntN(4) == 0) })
-	case "get":
-		return s.server("get n%d x", up)
-	case "crash":
-		return s.server(oneOf(s, "crash n%d", "crash n%d keeping"), up)
-	case "slow":
-		return s.server("slow n%d", up)
-	case "sync", "fast":
-		return s.server(name+" n%d", func(n sim.Server) bool { return n.Up && n.Slow })
-	case "cut":
-		from := 1 + s.IntN(s.Stage.Servers())
-		to := 1 + s.IntN(s.Stage.Servers())
-		if from != to {
-			return fmt.Sprintf(oneOf(s, "cut n%d n%d", "cut n%d->n%d"), from, to)
-		}
-		return ""
-	case "add", "remove", "transfer":
-		return s.operatorRequest(name)
-	}
-	return name // The commands heal and settle take no arguments.
-}
-
-// server picks a random eligible server and puts its number into format. It returns "" if no server is
-// eligible.
-func (s *schedule) server(format string, isEligible func(n sim.Server) bool) string {
-	count := s.Stage.Servers()
-	offset := s.IntN(count)
-	for k := range count {
-		n := s.Stage.Server(1 + (offset+k)%count)
-		if isEligible(n) {
-			return fmt.Sprintf(format, n.Number)
-		}
-	}
-	return ""
-}
-
-// operatorRequest returns an add, remove or transfer command that is sent to a leader, or "" if none is
-// possible. It never removes the last member.
-func (s *schedule) operatorRequest(name string) string {
-	members := 0
-	for n := 1; n <= s.Stage.Servers(); n++ {
-		if s.Stage.Server(n).Wanted {
-			members++
-		}
-	}
-	at := s.server("at n%d", func(n sim.Server) bool { return n.Leads })
-	if at == "" {
-		return ""
-	}
-	var request string
-	switch name {
-	case "add":
-		request = s.server("add n%d ", func(n sim.Server) bool { return !n.Wanted && !n.Wiped })
-	case "remove":
-		request = s.server("remove n%d ", func(n sim.Server) bool { return n.Wanted && members > 1 })
-	case "transfer":
-		request = s.server("transfer to n%d ", func(n sim.Server) bool { return !n.Wiped && fmt.Sprintf("at n%d", n.Number) != at })
-	}
-	if request == "" {
-		return ""
-	}
-	return request + at
-}
-
-// message returns a command with the given name for a random message that the current phase allows, or
-// "" if there is no such message.
-func (s *schedule) message(name string) string {
-	all := s.Stage.InFlight()
-	var candidates []*sim.Message
-	for k := range all {
-		m := all[k]
-		if s.newestFirst {
-			m = all[len(all)-1-k]
-		}
-		isVote := strings.HasPrefix(m.Label, "RequestVote") || strings.HasPrefix(m.Label, "PreVote")
-		if s.group[m.From-1] && s.group[m.To-1] && (!s.onlyVotes || isVote) {
-			candidates = append(candidates, m)
-			if len(candidates) == s.window {
-				break
-			}
-		}
-	}
-	if len(candidates) == 0 {
-		return ""
-	}
-	chosen := oneOf(s, candidates...)
-	return name + " " + chosen.Among(all).String()
 }

@@ -37,12 +37,18 @@ func (s Script) String() string {
 	return b.String()
 }
 
-// Play runs a script until it ends or a check fails, and returns the failure, if any. If recover is
-// set and no check has failed, Play then ends all faults and checks that the cluster recovers.
-func (s Script) Play(recover bool) *sim.Failure {
+// These constants name the argument withRecovery. Recovery is a phase after a script's last command, in
+// which all faults end, the servers run by themselves, and the cluster must become available again.
+const (
+	WithRecovery    = true
+	WithoutRecovery = false
+)
+
+// Play runs a script until it ends or a check fails, and returns the failure, if any.
+func (s Script) Play(withRecovery bool) *sim.Failure {
 	p := &Player{}
 	p.play(s)
-	return p.end(recover)
+	return p.end(withRecovery)
 }
 
 // Player executes a script, one command at a time.
@@ -58,6 +64,7 @@ type Player struct {
 	Step  func(line string)    // called by Do before each command
 }
 
+// play executes commands until the script ends or a check fails.
 func (p *Player) play(s Script) {
 	for _, line := range s {
 		if p.failed() {
@@ -69,13 +76,13 @@ func (p *Player) play(s Script) {
 
 func (p *Player) failed() bool { return p.Stage != nil && p.Stage.Failure() != nil }
 
-// end releases the Stage, and returns the check that has failed, or nil. If recover is set and no
-// check has failed yet, end first checks that the cluster recovers.
-func (p *Player) end(recover bool) *sim.Failure {
+// end releases the Stage's goroutines, and returns the check that has failed, or nil. With recovery, it first
+// checks that the cluster recovers, unless another check has already failed.
+func (p *Player) end(withRecovery bool) *sim.Failure {
 	switch {
 	case p.Stage == nil:
 		return nil
-	case recover && !p.failed():
+	case withRecovery && !p.failed():
 		return p.Stage.Finish()
 	}
 	p.Stage.Abandon()
@@ -95,6 +102,7 @@ func (p *Player) Do(line string) string {
 	return p.Command(name, args)
 }
 
+// These texts appear in the output of a command that had no effect.
 const (
 	noCluster     = "a script begins with the command cluster"
 	mistake       = "error: "
@@ -123,6 +131,7 @@ func (p *Player) Command(name string, args []datadriven.CmdArg) (output string) 
 	default:
 		w.clusterSize = p.Stage.Servers()
 	}
+	// The parser panics with a usageError if the arguments are invalid (parse.go).
 	defer func() {
 		switch caught := recover().(type) {
 		case nil:
@@ -137,6 +146,7 @@ func (p *Player) Command(name string, args []datadriven.CmdArg) (output string) 
 	return do(p.Stage)
 }
 
+// parseCluster parses the command cluster, whose action replaces the Player's Stage.
 func (p *Player) parseCluster(w *words) action {
 	o := w.cluster()
 	o.Tell, o.Watch = p.Tell, p.Watch
@@ -147,6 +157,9 @@ func (p *Player) parseCluster(w *words) action {
 		return p.Stage.Logs()
 	}
 }
+
+// startsWithCluster reports whether the script has the first command that every script needs.
+func (s Script) startsWithCluster() bool { return len(s) > 0 && commandName(s[0]) == "cluster" }
 
 func commandName(line string) string {
 	name, _, _ := strings.Cut(line, " ")

@@ -1,84 +1,112 @@
 package play
 
 import (
-	"math/rand/v2"
 	"slices"
 	"testing"
-
-	"dbdb/tests/sim"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
-func leaders(s *sim.Stage) (count int) {
-	for n := 1; n <= s.Servers(); n++ {
-		if s.Server(n).Leads {
-			count++
-		}
-	}
-	return count
-}
+// These tests check the shrinker. Correct Raft code fails no check, so the main test pretends that it is a failure
+// if two servers lead at once. That happens legally when their terms differ.
 
-// twoLead stands for a check that fails: two servers lead, in different terms.
-func twoLead(s Script, _ bool) bool {
+// ampleBudget lets the shrinker run until it finds no further edit.
+const ampleBudget = 1_500_000
+
+// hasTwoLeaders reports whether two servers lead at once at any point of a script. It needs no recovery, and
+// ignores its second argument.
+func hasTwoLeaders(s Script, _ bool) bool {
 	p := &Player{}
-	defer func() { p.end(false) }()
+	defer p.end(WithoutRecovery)
 	for _, line := range s {
-		if p.Do(line); p.Stage != nil && leaders(p.Stage) > 1 {
+		p.Do(line)
+		if p.Stage != nil && countLeaders(p.Stage) > 1 {
 			return true
 		}
 	}
 	return false
 }
 
+// longScriptWithTwoLeaders returns the first random script with at least 100 commands that has two leaders.
+func longScriptWithTwoLeaders() Script {
+	for seed := uint64(1); ; seed++ {
+		script, _ := new(Player).Schedule(seed, nil)
+		if len(script) >= 100 && hasTwoLeaders(script, WithoutRecovery) {
+			return script
+		}
+	}
+}
+
 func TestShrunkScriptHasOnlyNeededCommands(t *testing.T) {
-	var long Script
-	for seed := uint64(1); len(long) < 100 || !twoLead(long, false); seed++ {
-		s := newSchedule(new(Player), rand.New(rand.NewPCG(seed, 0)), nil)
-		s.play()
-		long = s.script
-	}
+	long := longScriptWithTwoLeaders()
 	shrink := func() Script {
-		k := &shrinker{script: long, fails: twoLead}
-		k.shrink()
-		return k.script
+		sh := &shrinker{script: long, fails: hasTwoLeaders, budget: ampleBudget}
+		sh.shrink()
+		return sh.script
 	}
+
 	short := shrink()
+
 	require.LessOrEqual(t, len(short), 10, "of %d commands:\n%s", len(long), short)
 	for k := 1; k < len(short); k++ {
-		assert.False(t, twoLead(slices.Delete(slices.Clone(short), k, k+1), false), "%q is not needed", short[k])
+		withoutCommand := slices.Concat(short[:k], short[k+1:])
+		assert.False(t, hasTwoLeaders(withoutCommand, WithoutRecovery), "%q is not needed", short[k])
 	}
-	assert.Equal(t, short, shrink(), "the same script shrinks to the same one")
+	assert.Equal(t, short, shrink(), "shrinking is deterministic")
 }
 
 func TestScriptThatDoesNotFailIsNotShrunk(t *testing.T) {
-	s := Script{"cluster 3", "timeout n1", "settle"}
-	short, failure := s.Shrink()
+	script := Script{"cluster 3", "timeout n1", "settle"}
+	short, failure := script.ShrinkWithin(ampleBudget)
 	assert.Nil(t, failure)
-	assert.Equal(t, s, short)
+	assert.Equal(t, script, short)
 }
 
+// If the shrinker removes the cause of a message, a command for that message must not select another message.
 func TestCommandSelectsTheSameMessageInAShorterScript(t *testing.T) {
-	s := Script{"cluster 3", "timeout n1", "timeout n1", "deliver RequestVote n1->n2 term=3 index=1", "deliver RequestVoteReply n2->n1 term=3"}
-	for s, want := range map[*Script]int{&s: 1, {s[0], s[1], s[3], s[4]}: 0} {
+	voteInTerm3 := Script{"deliver RequestVote n1->n2 term=3 index=1", "deliver RequestVoteReply n2->n1 term=3"}
+	leadersAfter := func(start ...string) int {
 		p := &Player{}
-		p.play(*s)
-		assert.Equal(t, want, leaders(p.Stage))
-		assert.Nil(t, p.end(true))
+		p.play(append(start, voteInTerm3...))
+		leaders := countLeaders(p.Stage)
+		assert.Nil(t, p.end(WithRecovery))
+		return leaders
 	}
+	assert.Equal(t, 1, leadersAfter("cluster 3", "timeout n1", "timeout n1"))
+	assert.Equal(t, 0, leadersAfter("cluster 3", "timeout n1"), "the request of term 2 is not delivered")
 }
 
 func TestScriptWithoutAServer(t *testing.T) {
-	s := Script{"cluster 3 spares=1 compacting=(n2, n4) chunk=64", "timeout n2", "deliver RequestVote n2->n3", "timeout n4"}
-	assert.Equal(t, Script{"cluster 2 spares=1 compacting=(n3) chunk=64", "timeout n3"}, s.withoutServer(2, noServer))
-	assert.Equal(t, Script{"cluster 2 spares=1 compacting=(n3) chunk=64", "timeout n1", "deliver RequestVote n1->n2", "timeout n3"}, s.withoutServer(2, 1))
-	assert.Equal(t, Script{"cluster 3 compacting=(n2) chunk=64", "timeout n2", "deliver RequestVote n2->n3"}, s.withoutServer(4, noServer))
-	assert.Nil(t, Script{"cluster 1", "timeout n1"}.withoutServer(1, noServer))
+	script := Script{
+		"cluster 3 spares=1 compacting=(n2, n4) chunk=64", "timeout n2", "deliver RequestVote n2->n3", "timeout n4",
+	}
+	cases := []struct {
+		name          string
+		removed, heir int
+		want          Script
+	}{
+		{
+			name: "a voter's commands are dropped", removed: 2, heir: noServer,
+			want: Script{"cluster 2 spares=1 compacting=(n3) chunk=64", "timeout n3"},
+		},
+		{
+			name: "n1 takes over a voter's commands", removed: 2, heir: 1,
+			want: Script{
+				"cluster 2 spares=1 compacting=(n3) chunk=64", "timeout n1", "deliver RequestVote n1->n2", "timeout n3",
+			},
+		},
+		{
+			name: "the spare is removed", removed: 4, heir: noServer,
+			want: Script{"cluster 3 compacting=(n2) chunk=64", "timeout n2", "deliver RequestVote n2->n3"},
+		},
+	}
+	for _, c := range cases {
+		assert.Equal(t, c.want, script.withoutServer(c.removed, c.heir), c.name)
+	}
 }
 
-func TestScriptIsReadAsItWasWritten(t *testing.T) {
-	s := Script{"cluster 3 spares=1", "timeout n1", "deliver RequestVote n1->n2 term=2 index=1"}
-	assert.Equal(t, s, ParseScript(s.File("Found by chance.", &sim.Failure{Check: "Some", Detail: "words\nand a stack"})))
-	assert.Equal(t, Script{"cluster 3", "timeout n1", "settle"}, ParseScript("# It begins.\ncluster 3\n----\nn1@1 1\n\nquietly\ntimeout n1\nsettle quietly\n----\nok\n\nlogs\n----\n    1\n"))
+func TestOnlyVoterCannotBeRemoved(t *testing.T) {
+	script := Script{"cluster 1", "timeout n1"}
+	assert.Nil(t, script.withoutServer(1, noServer))
 }

@@ -2,55 +2,76 @@ package play
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 )
 
-// This file has the text edits that the shrinker tries: simplifying a command, and removing a server
-// from a script.
+// This file edits the text of commands for the shrinker (shrink.go). An edit either simplifies one command, or
+// removes a server from a whole script. The edits assume valid commands, as commands.go describes them.
 
 // simpler returns simpler versions of a command, in the order in which the shrinker should try them.
 func simpler(line string) []string {
 	words := wordsOf(line)
-	var versions []string
-	// dropEach adds one version for each optional argument, without that argument.
-	dropEach := func(isOptional func(word string) bool) {
-		for k, word := range words {
-			if k > 0 && isOptional(word) {
-				versions = append(versions, strings.Join(slices.Delete(slices.Clone(words), k, k+1), " "))
-			}
-		}
-	}
-	switch words[0] {
+	name, args := words[0], words[1:]
+	switch name {
 	case "cluster":
-		options, size := splitCluster(line)
-		dropEach(func(word string) bool { return slices.Contains(options, word) && !strings.HasPrefix(word, "term=") })
-		if size.spares > 0 {
-			size.spares--
-			versions = append(versions, size.join(options))
-		}
-	case "deliver", "repeat", "lose", "expire":
-		dropEach(func(word string) bool {
-			key, _, isValue := strings.Cut(word, "=")
-			return isValue && slices.Contains([]string{"nth", "term", "index", "with"}, key) || word == "one"
-		})
-		if rest, repeats := strings.CutPrefix(line, "repeat"); repeats {
-			versions = append(versions, "deliver"+rest)
-		}
+		return simplerClusters(line)
+	case "deliver", "lose", "expire":
+		return withoutEach(words, isOptionalFilter)
+	case "repeat":
+		asDelivery := "deliver" + strings.TrimPrefix(line, "repeat")
+		return append(withoutEach(words, isOptionalFilter), asDelivery)
 	case "crash":
-		dropEach(func(word string) bool { return !strings.HasPrefix(word, "n") })
+		isOption := func(word string) bool { return !strings.HasPrefix(word, "n") }
+		return withoutEach(words, isOption)
 	case "slow":
-		if len(words) == 2 {
-			versions = append(versions, line+" log", line+" files")
+		if len(args) == 1 { // The short form slows down both the log and the files.
+			return []string{line + " log", line + " files"}
 		}
 	case "tick":
-		if words[2] != "1" {
-			versions = append(versions, words[0]+" "+words[1]+" 1", "timeout "+words[1])
+		server, ticks := args[0], args[1]
+		if ticks != "1" {
+			return []string{"tick " + server + " 1", "timeout " + server}
 		}
 	case "set":
+		server := args[0]
 		if !strings.HasSuffix(line, "=1") {
-			versions = append(versions, words[0]+" "+words[1]+" x=1")
+			return []string{"set " + server + " x=1"}
+		}
+	}
+	return nil
+}
+
+// simplerClusters returns versions of the command cluster with one option or one spare fewer. They all keep
+// the option term, on which the script's initial logs and message filters may depend.
+func simplerClusters(line string) []string {
+	options, size := splitCluster(line)
+	isOptional := func(word string) bool { return slices.Contains(options, word) && !strings.HasPrefix(word, "term=") }
+	versions := withoutEach(wordsOf(line), isOptional)
+	if size.spares > 0 {
+		size.spares--
+		versions = append(versions, size.command(options...))
+	}
+	return versions
+}
+
+// isOptionalFilter is true for each filter of messages except the type and the link.
+func isOptionalFilter(word string) bool {
+	key, _, hasValue := strings.Cut(word, "=")
+	if !hasValue {
+		return word == "one"
+	}
+	return slices.Contains([]string{"nth", "term", "index", "with"}, key)
+}
+
+// withoutEach returns one version of a command for each optional argument, without that argument.
+func withoutEach(words []string, isOptional func(word string) bool) (versions []string) {
+	for k := 1; k < len(words); k++ {
+		if isOptional(words[k]) {
+			others := slices.Concat(words[:k], words[k+1:])
+			versions = append(versions, strings.Join(others, " "))
 		}
 	}
 	return versions
@@ -64,19 +85,20 @@ func splitCluster(line string) (options []string, size clusterSize) {
 	for k, word := range wordsOf(line) {
 		spares, isSpares := strings.CutPrefix(word, "spares=")
 		switch {
+		case k == 0: // This word is the name of the command.
 		case k == 1:
 			size.voters, _ = strconv.Atoi(word)
 		case isSpares:
 			size.spares, _ = strconv.Atoi(spares)
-		case k > 0:
+		default:
 			options = append(options, word)
 		}
 	}
 	return options, size
 }
 
-// join is the inverse of splitCluster.
-func (size clusterSize) join(options []string) string {
+// command builds the command cluster. It is the inverse of splitCluster.
+func (size clusterSize) command(options ...string) string {
 	words := []string{"cluster", strconv.Itoa(size.voters)}
 	if size.spares > 0 {
 		words = append(words, fmt.Sprintf("spares=%d", size.spares))
@@ -89,8 +111,6 @@ func (s Script) serverCount() int {
 	_, size := splitCluster(s[0])
 	return size.voters + size.spares
 }
-
-const noServer = 0
 
 // withoutServer returns the script without server n, and renumbers the higher servers. Server heir takes
 // over n's commands. If heir is noServer, those commands are dropped. The result is nil if n is the only
@@ -107,17 +127,18 @@ func (s Script) withoutServer(n, heir int) Script {
 	}
 	renumber := func(line string) string {
 		return serverNames.ReplaceAllStringFunc(line, func(name string) string {
-			number, _ := strconv.Atoi(name[1:])
+			number, _ := strconv.Atoi(strings.TrimPrefix(name, "n"))
 			if number == n {
 				number = heir
 			}
 			if number > n {
 				number--
 			}
-			return fmt.Sprintf("n%d", number)
+			return serverName(number)
 		})
 	}
-	shorter := Script{renumber(size.join(withoutName(options, n)))}
+	cluster := size.command(withoutName(options, n)...)
+	shorter := Script{renumber(cluster)}
 	for _, line := range s[1:] {
 		if heir != noServer || !mentions(line, n) {
 			shorter = append(shorter, renumber(line))
@@ -126,10 +147,17 @@ func (s Script) withoutServer(n, heir int) Script {
 	return shorter
 }
 
+// mentions reports whether a command names a server.
+func mentions(line string, server int) bool {
+	return slices.Contains(serverNames.FindAllString(line, -1), serverName(server))
+}
+
+var serverNames = regexp.MustCompile(`\bn\d+\b`)
+
 // withoutName removes server n from the options of the command cluster. The options that name servers
 // look like n1=(1,1,2) and compacting=(n1, n2).
 func withoutName(options []string, n int) []string {
-	name := fmt.Sprintf("n%d", n)
+	name := serverName(n)
 	var kept []string
 	for _, word := range options {
 		key, value, _ := strings.Cut(word, "=(")
@@ -152,7 +180,9 @@ func withoutName(options []string, n int) []string {
 func wordsOf(line string) []string {
 	var words []string
 	for _, word := range strings.Fields(line) {
-		if last := len(words) - 1; last >= 0 && strings.Contains(words[last], "(") && !strings.HasSuffix(words[last], ")") {
+		last := len(words) - 1
+		isInParentheses := last >= 0 && strings.Contains(words[last], "(") && !strings.HasSuffix(words[last], ")")
+		if isInParentheses {
 			words[last] += " " + word
 			continue
 		}

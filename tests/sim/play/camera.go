@@ -1,0 +1,211 @@
+package play
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"dbdb/tests/sim"
+)
+
+// This file runs a script for the web UI in tests/study/playground, and records the run as a Film (film.go).
+
+// Camera runs scripts and records their films. The zero value is ready to use.
+//
+// The web UI sends the whole script after each click. A Camera keeps the cluster of the previous script, so if
+// a script extends the previous script, only the new commands run. A breakpoint in the Raft code is then hit
+// only by the new commands. A script also extends the previous script if it prolongs an idle last step, as
+// from "run 7" to "run 8", so that idle ticks need no steps of their own.
+type Camera struct {
+	PromisesOnly bool // see Player.PromisesOnly
+
+	// Only PlayOn sets these two fields.
+	judgesClients bool // whether the steps mark the clients that got a wrong result
+	uncheckedFrom int  // the index of the first step that runs without checks, or 0 if all steps are checked
+
+	player  Player
+	witness witness
+	steps   []Step   // the steps that the player has executed, without their narration
+	events  []Event  // the events of the command that is running
+	why     []string // the explanations for the command that is running
+	writes  []string // the distinct writes in this cluster, such as x=1
+}
+
+// Request is the web UI's request for a film.
+type Request struct {
+	Script  string
+	First   int  // the index of the first step to return, because the web UI already has the earlier steps
+	IsLogs  bool // whether Script holds a student's typed logs instead, which package typedlogs answers
+	PlaysOn bool // whether to return the whole film of the method PlayOn instead
+}
+
+// Film runs a script until it ends or a check fails. The text may be a file of tests/scripts, or just
+// one command per line.
+func (c *Camera) Film(text string) *Film { return c.Serve(Request{Script: text}) }
+
+// Serve is like Film, but returns only the requested steps.
+func (c *Camera) Serve(r Request) *Film {
+	if r.PlaysOn {
+		return c.PlayOn(r.Script)
+	}
+	scenes, endComments := parseScenes(r.Script)
+	if !c.isExtendedBy(scenes) {
+		c.reset()
+	}
+	c.catchUp(scenes)
+
+	// The narration is added anew, because a script's comments may change while its commands stay the same.
+	f := &Film{Steps: []Step{}}
+	for k, step := range c.steps {
+		scene := scenes[k]
+		step.Narration = narrate(scene.comments)
+		step.Quiet = scene.quiet && len(scene.comments) == 0 // A step with a text of its own is more than setup.
+		f.Steps = append(f.Steps, step)
+	}
+	if len(f.Steps) == len(scenes) {
+		f.End = narrate(endComments).Note
+	}
+	if c.player.failed() {
+		failure := c.player.Stage.Failure()
+		f.Broken = &Verdict{Promise: failure.Check, Detail: firstLine(failure.Detail)}
+	}
+	first := min(max(r.First, 0), len(f.Steps))
+	f.Steps = f.Steps[first:]
+	return f
+}
+
+// Close releases the goroutines of the current cluster.
+func (c *Camera) Close() { c.player.end(WithoutRecovery) }
+
+// reset discards the cluster and the steps of the previous script.
+func (c *Camera) reset() {
+	c.Close()
+	c.steps = nil
+	c.writes = nil
+	c.player = Player{Watch: c.watch, PromisesOnly: c.PromisesOnly}
+}
+
+// isExtendedBy reports whether scenes begins with all the commands that have already run.
+func (c *Camera) isExtendedBy(scenes []scene) bool {
+	if len(c.steps) == 0 || len(scenes) < len(c.steps) {
+		return false
+	}
+	for k, step := range c.steps {
+		isLast := k == len(c.steps)-1
+		isProlonged := isLast && step.Idle && ticksOf(scenes[k].command) > ticksOf(step.Command)
+		if step.Command != scenes[k].command && !isProlonged {
+			return false
+		}
+	}
+	return true
+}
+
+// catchUp executes the part of a script that has not run yet, and records it in c.steps.
+func (c *Camera) catchUp(scenes []scene) {
+	for k, scene := range scenes {
+		if k < len(c.steps) {
+			// Only a prolonged run can differ from its recorded step.
+			if recorded := c.steps[k].Command; recorded != scene.command {
+				c.steps[k] = c.play(scene.command, ticksOf(recorded))
+			}
+			continue
+		}
+		if k > 0 && c.isOver() {
+			return
+		}
+		if k > 0 && k == c.uncheckedFrom {
+			c.player.Stage.StopChecks()
+		}
+		c.steps = append(c.steps, c.play(scene.command, 0))
+	}
+}
+
+// isOver reports whether the script must stop, because its first command created no cluster or a
+// check has failed.
+func (c *Camera) isOver() bool { return c.player.Stage == nil || c.player.failed() }
+
+// play executes a command and returns its Step. If the command is a prolonged run, ticksDone of its ticks
+// have already passed.
+func (c *Camera) play(command string, ticksDone int) Step {
+	c.events = []Event{}
+	c.why = []string{}
+	output := ""
+	isRun := ticksOf(command) > 0 && c.player.Stage != nil
+	if isRun {
+		c.run(ticksOf(command) - ticksDone)
+	} else {
+		output = c.player.Do(command)
+	}
+	switch commandName(command) {
+	case "set":
+		c.noteWrite(command)
+	case "cluster":
+		c.writes = nil
+	}
+
+	step := newStep(command, c.events)
+	step.Idle = isRun && len(c.events) == 0
+	if HadNoEffect(output) {
+		step.Answer = strings.TrimSpace(strings.TrimPrefix(output, mistake))
+	}
+	if c.player.Stage != nil {
+		step.describe(c.player.Stage)
+		if c.judgesClients {
+			step.Clients = c.player.Stage.JudgedClients()
+		}
+		c.why = append(c.why, c.witness.whyWaiting(step.Servers, c.events)...)
+	}
+	step.Why = c.why
+	if !c.isOver() {
+		nextValue := len(c.writes) + 1
+		hasCuts := len(step.Cuts) > 0
+		step.Moves = moves(c.player.Stage, nextValue, hasCuts)
+	}
+	return step
+}
+
+// noteWrite records the KEY=VALUE of a set command. It ignores a retry, so that the next write that the
+// web UI offers skips no value.
+func (c *Camera) noteWrite(command string) {
+	words := strings.Fields(command)
+	k := slices.IndexFunc(words, func(word string) bool { return strings.Contains(word, "=") })
+	if k >= 0 && !slices.Contains(c.writes, words[k]) {
+		c.writes = append(c.writes, words[k])
+	}
+}
+
+// ticksOf returns 7 for the command "run 7", and 0 for anything but a valid run command.
+func ticksOf(command string) int {
+	digits, isRun := strings.CutPrefix(command, "run ")
+	ticks, err := strconv.Atoi(digits)
+	if !isRun || err != nil || ticks < 0 || ticks > maxNumber {
+		return 0
+	}
+	return ticks
+}
+
+// run lets ticks pass. It forgets the events of each tick in which only messages moved, so that the
+// heartbeats of an idle cluster do not pile up in the film.
+func (c *Camera) run(ticks int) {
+	isDecision := func(e Event) bool { return e.ID == 0 } // Only the events of messages have an ID.
+	for range ticks {
+		before := len(c.events)
+		c.player.Stage.Run(1)
+		if !slices.ContainsFunc(c.events[before:], isDecision) {
+			c.events = c.events[:before]
+		}
+	}
+}
+
+// watch records an event. It explains a rejection at once, because the server's state may change
+// again before the command ends.
+func (c *Camera) watch(e sim.StageEvent) {
+	c.events = append(c.events, c.witness.see(c.player.Stage, e))
+	if !slices.Contains(rejections, e.Event.Rule) {
+		return
+	}
+	why := c.witness.whyRejected(e.Event, c.player.Stage.State(e.At.Number))
+	if why != "" && !slices.Contains(c.why, why) {
+		c.why = append(c.why, why)
+	}
+}

@@ -1,0 +1,64 @@
+package play
+
+import (
+	"cmp"
+	"slices"
+
+	"dbdb/tests/sim"
+)
+
+// This file records a film that continues after a failed check. The web UI uses it to show what a broken rule
+// of Raft does to the clients.
+
+// PlayOn is like Film, but continues after the first failed check, and from then on judges only the clients'
+// results.
+//
+// A failed check leaves its server in the middle of a step, so the same cluster cannot continue. PlayOn
+// therefore runs the script a second time, and turns the checks off just before the failing step.
+func (c *Camera) PlayOn(script string) *Film {
+	const checkAllSteps = 0
+	checked := c.filmWithChecksUntil(script, checkAllSteps)
+	if checked.Broken == nil {
+		return checked
+	}
+	violation := checked.Broken
+	violation.Step = len(checked.Steps) - 1
+
+	film := c.filmWithChecksUntil(script, violation.Step)
+	if film.Broken != nil {
+		return film // The script fails even without checks, for example because a server has panicked.
+	}
+	film.Broken = violation
+	if !slices.Contains(guarantees, violation.Promise) {
+		// A client's wrong result tells a student more than the name of a rule does.
+		film.Broken = cmp.Or(film.firstWrongRead(), violation)
+	}
+	return film
+}
+
+// filmWithChecksUntil records a script with a new Camera, and leaves the cluster of c as it is.
+func (c *Camera) filmWithChecksUntil(script string, firstUncheckedStep int) *Film {
+	camera := &Camera{PromisesOnly: c.PromisesOnly, judgesClients: true, uncheckedFrom: firstUncheckedStep}
+	defer camera.Close()
+	return camera.Film(script)
+}
+
+const noStaleRead = "No stale read"
+
+// guarantees names the checks of what Raft promises. Any other check only restates one of Raft's rules.
+var guarantees = []string{
+	"Election Safety", "Leader Append-Only", "Log Matching", "Leader Completeness", "State Machine Safety",
+	noStaleRead, "A write of a session takes effect once",
+}
+
+// firstWrongRead returns a verdict on the first read that got a wrong result, or nil if there is no such read.
+func (f *Film) firstWrongRead() *Verdict {
+	for k, step := range f.Steps {
+		for _, client := range step.Clients {
+			if client.Harm == sim.WrongRead {
+				return &Verdict{Promise: noStaleRead, Detail: client.Request + " gets a wrong result", Step: k}
+			}
+		}
+	}
+	return nil
+}

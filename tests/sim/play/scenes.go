@@ -1,0 +1,74 @@
+package play
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// This file reads the format of the files in tests/scripts. Such a file has comments, commands, and the
+// expected output of the commands:
+//
+//	# n1 hears from no leader.
+//	timeout n1
+//	----
+//	(the output, up to an empty line)
+//
+// The word quietly, after a command or on a line above a block of commands, marks commands that are only setup.
+
+// scene is a command of a script with the comments above it.
+type scene struct {
+	comments []string // each without its leading #
+	command  string
+	quiet    bool // whether the word quietly applies to the command
+}
+
+// parseScenes parses a file of tests/scripts, or a plain list of commands. It skips output and
+// queries. It also returns the comments that follow the last command.
+func parseScenes(text string) (scenes []scene, end []string) {
+	var comments []string
+	// A line "----" starts output, and a line "quietly" starts a block of quiet commands. An empty
+	// line ends both.
+	inOutput, inQuietBlock := false, false
+	text = strings.TrimPrefix(text, "\ufeff") // Notepad may write a byte order mark.
+	for line := range strings.Lines(text) {
+		line = strings.TrimSpace(line)
+		comment, isComment := strings.CutPrefix(line, "#")
+		switch {
+		case line == "----":
+			inOutput = true
+		case line == "":
+			inOutput, inQuietBlock = false, false
+		case line == "quietly":
+			inQuietBlock = true
+		case inOutput || slices.Contains(queries, commandName(line)):
+			// The line is skipped.
+		case strings.HasPrefix(line, "# "+drawingIndent): // A row of a drawing keeps its indentation.
+			comments = append(comments, strings.TrimPrefix(line, "# "))
+		case isComment:
+			comments = append(comments, strings.TrimSpace(comment))
+		default:
+			command, isQuiet := strings.CutSuffix(line, " quietly")
+			scenes = append(scenes, scene{comments: comments, command: command, quiet: inQuietBlock || isQuiet})
+			comments = nil
+		}
+	}
+	return scenes, comments
+}
+
+// Narrated reduces a file of tests/scripts to its comments and commands, one per line. The web UI
+// loads scripts in this form.
+func Narrated(text string) string {
+	var b strings.Builder
+	scenes, end := parseScenes(text)
+	scenes = append(scenes, scene{comments: end}) // This last scene has no command.
+	for _, scene := range scenes {
+		for _, comment := range scene.comments {
+			fmt.Fprintf(&b, "# %s\n", comment)
+		}
+		if scene.command != "" {
+			fmt.Fprintln(&b, scene.command+choose(scene.quiet, " quietly", ""))
+		}
+	}
+	return b.String()
+}

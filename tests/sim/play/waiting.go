@@ -1,0 +1,162 @@
+package play
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"dbdb/raft"
+	"dbdb/tests/sim"
+)
+
+// This file explains to the playground's user what a server is waiting for at the end of a step: votes, its
+// disk, or the replies that let it commit. A sentence with "although" points to a fault in the Raft code.
+
+// whyWaiting explains what each server is waiting for. It covers only servers at which one of the step's
+// events happened.
+func (w *witness) whyWaiting(servers []sim.ServerState, events []Event) (all []string) {
+	for _, n := range servers {
+		isInvolved := slices.ContainsFunc(events, func(e Event) bool { return e.At == n.Number })
+		if !isInvolved {
+			continue
+		}
+		switch n.Role {
+		case rolePreCandidate:
+			all = append(all, fmt.Sprintf("%s has %d of the %d pre-votes that it needs", n.Name, n.Votes, n.Quorum))
+		case roleCandidate:
+			all = append(all, n.Name+" "+w.whyNotElected(n))
+		case roleFollower:
+			if why := whyNoReply(n, events); why != "" {
+				all = append(all, n.Name+" "+why)
+			}
+		case roleLeader:
+			all = append(all, whyUncommitted(n)...)
+			if why := whyFollowersLag(n, servers, events); why != "" {
+				all = append(all, why)
+			}
+		}
+	}
+	return all
+}
+
+// whyNotElected explains what a candidate is waiting for.
+func (w *witness) whyNotElected(n sim.ServerState) string {
+	own, isCast := w.findVote(n.Name, n.Name, n.Term)
+	isDurable := n.Disk.Term == n.Term && n.Disk.Vote == n.Vote
+	switch {
+	case isCast && !isDurable && own.isSent:
+		return "has requested votes, although its own vote is not durable"
+	case isCast && !isDurable:
+		return "requests votes once its own vote is durable"
+	case n.Votes >= majorityOf(n):
+		const format = "is still a candidate, although it has counted the votes of %d of %d servers"
+		return fmt.Sprintf(format, n.Votes, len(n.Voters))
+	}
+	return fmt.Sprintf("has counted %d of the %d votes that it needs", n.Votes, n.Quorum)
+}
+
+// whyNoReply explains what has become of the last message that a follower received in a step. It
+// returns "" unless the follower has unsynced state, for which its reply must wait.
+func whyNoReply(n sim.ServerState, events []Event) string {
+	var request, reply Event
+	for _, e := range events {
+		if e.At == n.Number && e.Kind == string(sim.Received) {
+			request, reply = e, Event{}
+		} else if e.About != 0 && e.About == request.ID {
+			reply = e
+		}
+	}
+	needsDisk := request.Label == "RequestVote" || request.Label == "AppendEntries"
+	isRefusal := strings.Contains(reply.Text, "refused")
+	switch {
+	case !n.Disk.Lags || !needsDisk || isRefusal:
+		return ""
+	case reply.ID != 0:
+		return "has replied, although its state is not synced to disk"
+	}
+	return "replies once its state is synced to disk"
+}
+
+// whyUncommitted explains why a leader has uncommitted entries. The commit index can advance only once
+// a majority has an entry of the leader's own term (§5.4.2).
+func whyUncommitted(leader sim.ServerState) (all []string) {
+	last, _ := lastEntry(leader)
+	if leader.Commit >= last {
+		return nil
+	}
+	isOld := func(i raft.Index) bool { return termAt(leader.Log, i) < leader.Term }
+
+	// The leader waits for the first uncommitted entry of its own term. If it has none, next is its last entry.
+	next := leader.Commit + 1
+	for next < last && isOld(next) {
+		next++
+	}
+
+	// An older entry that is already on a majority looks committed, so the latest such entry gets a sentence.
+	for i := next; i > leader.Commit; i-- {
+		count, voters := countReplicas(leader, i)
+		if count >= leader.Quorum && isOld(i) {
+			const format = "entry %d is on %d of %d servers, but it is of term %d: " +
+				"a leader of term %d does not commit it by counting replicas"
+			all = append(all, fmt.Sprintf(format, i, count, voters, termAt(leader.Log, i), leader.Term))
+			break
+		}
+	}
+
+	if isOld(next) {
+		const format = "%s has no entry of its own term %d, so it may not commit entry %d"
+		return append(all, fmt.Sprintf(format, leader.Name, leader.Term, next))
+	}
+	count, voters := countReplicas(leader, next)
+	progress := fmt.Sprintf("entry %d is on %d of %d servers, as far as %s knows", next, count, voters, leader.Name)
+	if count >= leader.Quorum {
+		return append(all, fmt.Sprintf("%s, but %s has not committed it", progress, leader.Name))
+	}
+	return append(all, fmt.Sprintf("%s: committing it takes a quorum of %d", progress, leader.Quorum))
+}
+
+// countReplicas returns how many voters have entry i on disk, as far as the leader knows, and the total
+// number of voters.
+func countReplicas(leader sim.ServerState, i raft.Index) (count, voters int) {
+	if leader.Voter {
+		voters++
+		if raft.Index(len(leader.Disk.Log)) >= i {
+			count++
+		}
+	}
+	for _, p := range leader.Peers {
+		if p.Voter {
+			voters++
+			if p.Match >= i {
+				count++
+			}
+		}
+	}
+	return count, voters
+}
+
+// whyFollowersLag explains why followers do not know of a commit that the leader has made in this step. It
+// returns "" if there is no such commit, or no such follower.
+func whyFollowersLag(leader sim.ServerState, servers []sim.ServerState, events []Event) string {
+	isCommit := func(e Event) bool { return e.At == leader.Number && e.Rule == string(raft.RuleCommit) }
+	unaware := unawareFollowers(leader, servers)
+	if len(unaware) == 0 || !slices.ContainsFunc(events, isCommit) {
+		return ""
+	}
+	const format = "%s: the next message from %s says that entry %d is committed"
+	return fmt.Sprintf(format, strings.Join(unaware, ", "), leader.Name, leader.Commit)
+}
+
+// unawareFollowers names the followers that have the leader's last committed entry but do not yet know
+// that it is committed. It leaves out a removed server, to which the leader sends nothing more.
+func unawareFollowers(leader sim.ServerState, servers []sim.ServerState) (names []string) {
+	i := int(leader.Commit)
+	for _, n := range servers {
+		isUnaware := n.Role == roleFollower && n.Term == leader.Term && n.Commit < leader.Commit
+		isPeer := slices.ContainsFunc(leader.Peers, func(p sim.PeerState) bool { return string(p.Name) == n.Name })
+		if isUnaware && isPeer && len(n.Log) >= i && n.Log[i-1] == leader.Log[i-1] {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}

@@ -1,0 +1,80 @@
+package play
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
+
+// These tests check the sentences that explain why a server rejects a request, or what it is waiting for.
+// Each case is a script, and a sentence that must appear after the script's last command.
+
+type whyCase struct{ script, want string }
+
+func assertExplained(t *testing.T, cases []whyCase) {
+	t.Helper()
+	for _, c := range cases {
+		assert.Contains(t, lastStep(c.script).Why, c.want, c.script)
+	}
+}
+
+func TestFilmSaysWhyARequestIsRejected(t *testing.T) {
+	assertExplained(t, []whyCase{
+		{
+			"cluster 3; timeout n1 n2; deliver RequestVote n1->n2",
+			"n2 does not vote for n1: it has voted for n2 in term 2",
+		},
+		{
+			"cluster 2 term=3 n1=(1,2,2) n2=(1,3); timeout n1; settle",
+			"n2 does not vote for n1: its own last entry is of term 3, but n1's is of term 2",
+		},
+		{
+			"cluster 2 term=3 n1=(1,2) n2=(1,2,2); timeout n1; settle",
+			"n2 does not vote for n1: both last entries are of term 2, and its own log is longer",
+		},
+		{
+			"cluster 2 term=3 n1=(1,2,2) n2=(1); timeout n1; settle",
+			"n2 rejects AppendEntries: the new entries follow entry 3, and its log ends at 1",
+		},
+		{
+			"cluster 2 term=3 n1=(1,3) n2=(1,2,2); timeout n1; settle",
+			"n2 rejects AppendEntries: the new entries follow entry 2 of term 3, and its own entry 2 is of term 2",
+		},
+	})
+}
+
+func TestFilmSaysWhatAServerWaitsFor(t *testing.T) {
+	const roundTripToN2 = "; deliver AppendEntries n1->n2; deliver AppendEntriesReply"
+	assertExplained(t, []whyCase{
+		{
+			"cluster 3; timeout n1",
+			"n1 has counted 1 of the 2 votes that it needs",
+		},
+		{
+			"cluster 3; slow n1; timeout n1",
+			"n1 requests votes once its own vote is durable",
+		},
+		{
+			"cluster 3; timeout n1; settle; set n1 x=1",
+			"entry 3 is on 1 of 3 servers, as far as n1 knows: committing it takes a quorum of 2",
+		},
+		{
+			"cluster 3; timeout n1; settle",
+			"n2, n3: the next message from n1 says that entry 2 is committed",
+		},
+		{
+			"cluster 3; timeout n1; settle; remove n3 at n1; settle",
+			"n2: the next message from n1 says that entry 3 is committed",
+		},
+		{
+			"cluster 3; timeout n1; settle; slow n2; set n1 x=1; deliver n1->n2",
+			"n2 replies once its state is synced to disk",
+		},
+		{
+			// n2 rejects the first request. The second request brings entry 2, but not yet the leader's no-op.
+			"cluster 3 term=3 n1=(1,2) n2=(1) n3=(1); timeout n1; deliver RequestVote n1->n2; deliver RequestVoteReply" +
+				roundTripToN2 + roundTripToN2,
+			"entry 2 is on 2 of 3 servers, but it is of term 2: a leader of term 4 does not commit it by counting replicas",
+		},
+	})
+}
