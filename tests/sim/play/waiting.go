@@ -46,6 +46,8 @@ func (w *witness) whyNotElected(n sim.ServerState) string {
 	switch {
 	case isCast && !isDurable && own.isSent:
 		return "has requested votes, although its own vote is not durable"
+	case isCast && !isDurable && isOnlyVoter(n):
+		return "wins once its own vote is durable"
 	case isCast && !isDurable:
 		return "requests votes once its own vote is durable"
 	case n.Votes >= majorityOf(n):

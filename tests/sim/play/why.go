@@ -32,12 +32,22 @@ func (w *witness) whyRejected(e raft.Event, n sim.ServerState) string {
 	return w.whyNoVote(e, n)
 }
 
-// whyDeferred explains why n refuses a pre-vote although the pre-candidate's term and log would do.
+// whyDeferred explains why n refuses a pre-vote although the pre-candidate's term and log would do. The event
+// does not say which of three causes applies. Only a follower waits for slow disks, only a pre-candidate breaks
+// a tie between voters, and a voter in any role goes before a server that is no voter.
 func whyDeferred(e raft.Event, n sim.ServerState) string {
-	if e.State == raft.PreCandidate {
+	isFollower := e.State == raft.Follower
+	isPeerVoter := hasVoter(n, string(e.Peer))
+	slowDisks := fmt.Sprintf("slow disks may still be saving the votes of term %d", n.Term)
+	switch {
+	case isPeerVoter && isFollower:
+		return slowDisks
+	case isPeerVoter:
 		return "both ask at once with equal logs, and the voter with the lower ID goes first"
+	case isFollower:
+		return fmt.Sprintf("%s, or %s is no voter", slowDisks, e.Peer)
 	}
-	return fmt.Sprintf("slow disks may still be saving the votes of term %d, or %s is no voter", n.Term, e.Peer)
+	return fmt.Sprintf("their logs are equal, and %s is no voter in %s's configuration", e.Peer, n.Name)
 }
 
 // whyNoVote explains why n refuses a vote or a pre-vote to e.Peer, whose last entry is of the term e.Of. The

@@ -40,6 +40,16 @@ func TestFilmSaysWhyARequestIsRejected(t *testing.T) {
 			"cluster 2 term=3 n1=(1,3) n2=(1,2,2); timeout n1; settle",
 			"n2 rejects AppendEntries: the new entries follow entry 2 of term 3, and its own entry 2 is of term 2",
 		},
+		{
+			"cluster 3 pre-vote; timeout n1 n2; deliver PreVote n2->n1",
+			"n1 refuses n2's pre-vote: both ask at once with equal logs, and the voter with the lower ID goes first",
+		},
+		{
+			// n1 has the lower ID, but it has appended its own removal, and then restarted.
+			"cluster 3 pre-vote; timeout n1; settle; remove n1 at n1; deliver AppendEntries; drop; " +
+				"crash n1; start n1; timeout n1 n2; deliver PreVote n1->n2",
+			"n2 refuses n1's pre-vote: their logs are equal, and n1 is no voter in n2's configuration",
+		},
 	})
 }
 
@@ -53,6 +63,10 @@ func TestFilmSaysWhatAServerWaitsFor(t *testing.T) {
 		{
 			"cluster 3; slow n1; timeout n1",
 			"n1 requests votes once its own vote is durable",
+		},
+		{
+			"cluster 1; slow n1; timeout n1",
+			"n1 wins once its own vote is durable",
 		},
 		{
 			"cluster 3; timeout n1; settle; set n1 x=1",
