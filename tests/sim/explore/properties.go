@@ -62,7 +62,8 @@ func (h *history) withElection(before, after *server) (*history, error) {
 		return h, nil
 	}
 	if rival := h.leaders[after.Term]; rival != "" {
-		return nil, violation("Election Safety", "%s is elected in term %d, which %s has led", after.ID, after.Term, rival)
+		return nil, violation("Election Safety", "%s is elected in term %d, which %s has led",
+			after.ID, after.Term, rival)
 	}
 	next := *h
 	next.leaders = slices.Clone(h.leaders)
@@ -81,7 +82,8 @@ func (h *history) withCommits(s *server) (*history, error) {
 			h = &next
 		}
 		if first := h.committed[k].Entry; !isSameEntry(first, entry) {
-			return nil, violation("State Machine Safety", "%s commits %v; another server has committed %v", s.ID, entry, first)
+			return nil, violation("State Machine Safety", "%s commits %v; another server has committed %v",
+				s.ID, entry, first)
 		}
 	}
 	return h, nil
@@ -110,7 +112,8 @@ func checkAppendOnly(before, after *server) error {
 	}
 	for k, entry := range before.log {
 		if !hasEntry(after.log, k, entry) {
-			return violation("Leader Append-Only", "%s, the leader of term %d, loses entry %v", after.ID, after.Term, entry)
+			return violation("Leader Append-Only", "%s, the leader of term %d, loses entry %v",
+				after.ID, after.Term, entry)
 		}
 	}
 	return nil

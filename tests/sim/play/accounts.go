@@ -21,7 +21,7 @@ import (
 // account returns the Event.Account of a rule, or "" if the rule's own text says enough.
 func (w *witness) account(e sim.StageEvent) string {
 	state := func() sim.ServerState { return w.stage.State(e.At.Number) }
-	cause := w.arrivals[e.At.Number]
+	cause := w.arrivals[e.At.Number] // If a message has triggered the rule, it is the latest arrival.
 	switch e.Event.Rule {
 	case raft.RuleHigherTerm:
 		return accountOfNewTerm(e.Event, cause.before)
@@ -148,8 +148,8 @@ func (w *witness) accountOfWin(n sim.ServerState) string {
 func accountOfCommand(n sim.ServerState) string {
 	last, lastTerm := lastEntry(n)
 	if lastTerm != n.Term {
-		objection := fmt.Sprintf("its log then ends with %d@%d, not with an entry of its own term %d", last, lastTerm, n.Term)
-		return although("accepts a command", objection)
+		const format = "its log then ends with %d@%d, not with an entry of its own term %d"
+		return although("accepts a command", fmt.Sprintf(format, last, lastTerm, n.Term))
 	}
 	if entry := n.Log[last-1]; isWrite(entry) {
 		return fmt.Sprintf("appends %s as %d@%d", entry.Text, last, lastTerm)

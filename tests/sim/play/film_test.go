@@ -75,7 +75,8 @@ func TestFilmShowsServersAndMessages(t *testing.T) {
 
 func TestRepliesToAppendEntriesCanBeToldApart(t *testing.T) {
 	// n1 wins, and its first AppendEntries conflicts with the log of n2, but matches the log of n3.
-	step := lastStep("cluster 3 term=3 n1=(1,3) n2=(1,2,2) n3=(1,3); timeout n1; deliver; deliver; lose Heartbeat; deliver")
+	const cluster = "cluster 3 term=3 n1=(1,3) n2=(1,2,2) n3=(1,3)"
+	step := lastStep(cluster + "; timeout n1; deliver; deliver; lose Heartbeat; deliver")
 
 	var replies []string
 	for _, m := range step.Way {

@@ -56,7 +56,8 @@ func (c cluster) summary() string {
 	case len(c.leaders) == 0:
 		return "There is no leader. A server whose timer runs out requests votes, and needs a majority."
 	case len(c.leaders) > 1:
-		return c.rivalry(c.leaders[0], c.leaders[1])
+		current, stale := c.leaders[0], c.leaders[1]
+		return c.rivalry(current, stale)
 	}
 	return c.leadership(c.leaders[0])
 }
@@ -97,7 +98,8 @@ func (c cluster) rivalry(current, stale sim.ServerState) string {
 		"only %s, of term %d, reaches a majority and can commit. " +
 		"%s, of term %d, reaches only %d of %d servers%s, so its clients wait."
 	itself := choose(stale.Voter, ", itself included", "")
-	return fmt.Sprintf(format, current.Name, current.Term, stale.Name, stale.Term, c.reach(stale), len(stale.Voters), itself)
+	return fmt.Sprintf(format, current.Name, current.Term,
+		stale.Name, stale.Term, c.reach(stale), len(stale.Voters), itself)
 }
 
 // leadership describes a cluster with one leader.
@@ -114,16 +116,17 @@ func (c cluster) leadership(leader sim.ServerState) string {
 // obstacle says what may keep a leader from committing, or returns "".
 func (c cluster) obstacle(leader sim.ServerState) string {
 	if deposers := c.deposers(leader); len(deposers) > 0 {
-		return fmt.Sprintf("%s is in term %d, so %s, the leader of term %d, must step down when it hears of that. "+
-			"Pre-votes prevent needless elections (lesson 12).",
-			deposers[0].Name, deposers[0].Term, leader.Name, leader.Term)
+		const format = "%s is in term %d, so %s, the leader of term %d, must step down when it hears of that. " +
+			"Pre-votes prevent needless elections (lesson 12)."
+		deposer := deposers[0]
+		return fmt.Sprintf(format, deposer.Name, deposer.Term, leader.Name, leader.Term)
 	}
 	if leader.IsTransferring {
 		return leader.Name + " is transferring its leadership, and takes no write until that succeeds or times out."
 	}
 	if leader.IsReconfiguring {
-		return fmt.Sprintf("%s is changing the members. It now needs %d of %d voters to commit, and is in touch with %d.",
-			leader.Name, leader.Quorum, len(leader.Voters), c.reach(leader))
+		const format = "%s is changing the members. It now needs %d of %d voters to commit, and is in touch with %d."
+		return fmt.Sprintf(format, leader.Name, leader.Quorum, len(leader.Voters), c.reach(leader))
 	}
 	if !c.reachesMajority(leader) {
 		return c.minorityLeader(leader)

@@ -28,7 +28,10 @@ type prediction struct {
 }
 
 var predictions = []prediction{
-	{`n(\d)(?:, of term \d+,)? (?:reaches a majority and can commit|leads, and its heartbeats)`, (*future).commitsAtOnce},
+	{
+		`n(\d)(?:, of term \d+,)? (?:reaches a majority and can commit|leads, and its heartbeats)`,
+		(*future).commitsAtOnce,
+	},
 	{`n(\d)[^.]* (?:can commit no new write|so its clients wait)`, (*future).neverCommits},
 	{`n(\d)(?: steps down as soon|, the leader of term \d+, must step down)`, (*future).stepsDown},
 	{`No write can commit`, (*future).nobodyCommits},

@@ -123,9 +123,8 @@ func (sh *shrinker) replace(from, to int, line string) bool {
 	return sh.try(slices.Replace(slices.Clone(sh.script), from, to, line))
 }
 
-// removeMatching tries to remove the commands in sh.script[from:to] for which matches returns true. It
-// reports whether it removed any.
-func (sh *shrinker) removeMatching(from, to int, matches func(line string) bool) bool {
+// removeMatching tries to remove the commands in sh.script[from:to] for which matches returns true.
+func (sh *shrinker) removeMatching(from, to int, matches func(line string) bool) {
 	s := slices.Clone(sh.script[:from])
 	for _, line := range sh.script[from:to] {
 		if !matches(line) {
@@ -133,5 +132,7 @@ func (sh *shrinker) removeMatching(from, to int, matches func(line string) bool)
 		}
 	}
 	s = append(s, sh.script[to:]...)
-	return len(s) < len(sh.script) && sh.try(s)
+	if len(s) < len(sh.script) {
+		sh.try(s)
+	}
 }

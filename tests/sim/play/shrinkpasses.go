@@ -10,8 +10,9 @@ import (
 // which keeps an edit only if the script still fails. So the script may get shorter in the middle of a loop.
 // The passes never remove the command cluster, at index 0.
 
-// recoverInScript tries to move a failure from recovery into the script, where a reader can see its
-// cause. It appends commands that end all faults and, if necessary, elect a leader.
+// recoverInScript tries to move a failure into the script, where a reader can see its cause, if the failure
+// occurs only in the recovery after the last command. It appends commands that end all faults and, if necessary,
+// elect a leader.
 func (sh *shrinker) recoverInScript() {
 	if !sh.needsRecovery {
 		return
@@ -97,7 +98,7 @@ func (sh *shrinker) removeByName() {
 }
 
 // removeServers tries to remove each server from the cluster or, failing that, all of its commands. It
-// then tries pairs of servers, because removing only one may leave the size of a majority unchanged.
+// then tries pairs of servers, because removing only one server may leave the size of a majority unchanged.
 func (sh *shrinker) removeServers() {
 	for n := sh.script.serverCount(); n > 1; n-- {
 		isRemoved := sh.try(sh.script.withoutServer(n, noServer))

@@ -12,7 +12,11 @@ import (
 
 // rejections are the rules that whyRejected explains.
 var rejections = []raft.Rule{
-	raft.RuleVoteRefused, raft.RulePreVoteRefused, raft.RulePreVoteDeferred, raft.RuleLeaderKnown, raft.RuleAppendMismatch,
+	raft.RuleVoteRefused,
+	raft.RulePreVoteRefused,
+	raft.RulePreVoteDeferred,
+	raft.RuleLeaderKnown,
+	raft.RuleAppendMismatch,
 }
 
 // whyRejected explains a rejection, given the state of the rejecting server n at that moment. It
@@ -62,14 +66,16 @@ func (w *witness) whyNoVote(e raft.Event, n sim.ServerState) string {
 	case hasOtherVote && isCast:
 		return fmt.Sprintf("%s: it has voted for %s in term %d", refusal, n.Vote, n.Term)
 	case lastTerm > e.Of:
-		return fmt.Sprintf("%s: its own last entry is of term %d, but %s's is of term %d", refusal, lastTerm, e.Peer, e.Of)
+		const format = "%s: its own last entry is of term %d, but %s's is of term %d"
+		return fmt.Sprintf(format, refusal, lastTerm, e.Peer, e.Of)
 	case isBehind(e, n):
 		return fmt.Sprintf("%s: both last entries are of term %d, and its own log is longer", refusal, lastTerm)
 	case hasOtherVote:
 		const format = "%s: its votedFor is still %s, although it has cast no such vote in term %d"
 		return fmt.Sprintf(format, refusal, n.Vote, n.Term)
 	case isRealVote:
-		return fmt.Sprintf("%s, although its votedFor names no other server, and %s's log is not behind", refusal, e.Peer)
+		const format = "%s, although its votedFor names no other server, and %s's log is not behind"
+		return fmt.Sprintf(format, refusal, e.Peer)
 	}
 	return ""
 }
