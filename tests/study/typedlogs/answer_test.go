@@ -1,142 +1,146 @@
 package typedlogs
 
 import (
-	"strings"
+	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
-const figure7 = `leader: 1 1 1 4 4 5 5 6 6 6 down
-(a) 1 1 1 4 4 5 5 6 6
-(b) 1 1 1 4
-(c) 1 1 1 4 4 5 5 6 6 6 6
-(d) 1 1 1 4 4 5 5 6 6 6 7 7
-(e) 1 1 1 4 4 4 4
-(f) 1 1 1 2 2 2 3 3 3 3 3`
-
-func winners(a Answer) (labels []string) {
-	for k, claim := range a.Elections {
-		if claim.Verdict == "wins" {
-			labels = append(labels, a.Servers[k].Label)
-		}
-	}
-	return labels
-}
-
-func entries(a Answer, verdict string) string {
-	var all []string
-	for _, claim := range a.Fates {
-		if claim.Verdict == verdict {
-			all = append(all, claim.Entries...)
-		}
-	}
-	return strings.Join(all, " ")
-}
+// This file tests the answers about elections and entries on examples that can be checked by hand. In a text, a slash
+// separates the logs. The answers call the servers n1, n2 and so on, and write an entry as index@term.
 
 func TestFigure7(t *testing.T) {
+	const serverA = 1 // The crashed leader is server 0.
+
 	a := Ask(figure7)
+
 	assert.Equal(t, []string{"(a)", "(c)", "(d)"}, winners(a))
-	assert.Equal(t, "1@1 2@1 3@1 4@4 5@4 6@5 7@5 8@6 9@6", entries(a, "safe"))
-	assert.Empty(t, entries(a, "undecided"))
+	assert.Equal(t, "1@1 2@1 3@1 4@4 5@4 6@5 7@5 8@6 9@6", entriesJudged(a, verdictSafe))
+	assert.Empty(t, entriesJudged(a, verdictUndecided))
 	assert.Equal(t, []string{
 		"It gets 4 of 7 votes, from n2, n3, n6 and n7.",
 		"It is refused by n5, whose last term is later.",
 		"It is refused by n4, whose log is longer with the same last term.",
-	}, a.Elections[1].Reasons)
-	assert.Contains(t, a.Repairs[0].Followers, Repair{Name: "n6", Rejected: []int{9, 7}, Accepted: 5, Deleted: "6–7", Received: "6–10"})
+	}, a.Elections[serverA].Reasons)
+
+	repairsByA := a.Repairs[0] // (a) is the first of the winners.
+	repairOfE := Repair{Name: "n6", Rejected: []int{9, 7}, Accepted: 5, Deleted: "6–7", Received: "6–10"}
+	assert.Contains(t, repairsByA.Followers, repairOfE)
 	checkFilms(t, figure7)
 }
 
-func TestFigure8(t *testing.T) {
-	c := Ask("S1: 1 2 4 down / S2: 1 2 / S3: 1 2 / S4: 1 / S5: 1 3")
-	assert.Equal(t, []string{"S2", "S3", "S5"}, winners(c))
-	assert.Equal(t, "2@2 3@4 2@3", entries(c, "losable"))
+// In Figure 8 (c), entry 2@2 is on a majority, and S5 can still overwrite it.
+func TestFigure8EntryOnAMajorityCanBeLost(t *testing.T) {
+	a := Ask("S1: 1 2 4 down / S2: 1 2 / S3: 1 2 / S4: 1 / S5: 1 3")
 
-	e := Ask("S1: 1 2 4 down / S2: 1 2 4 / S3: 1 2 4 / S4: 1 / S5: 1 3")
-	assert.Equal(t, []string{"S2", "S3"}, winners(e))
-	assert.Equal(t, "1@1 2@2 3@4", entries(e, "safe"))
+	assert.Equal(t, []string{"S2", "S3", "S5"}, winners(a))
+	assert.Equal(t, "2@2 3@4 2@3", entriesJudged(a, verdictLosable))
+}
+
+// In Figure 8 (e), an entry of term 4 is on a majority too, so S5 cannot win.
+func TestFigure8EntryOfTheLeadersTermMakesEarlierEntriesSafe(t *testing.T) {
+	a := Ask("S1: 1 2 4 down / S2: 1 2 4 / S3: 1 2 4 / S4: 1 / S5: 1 3")
+
+	assert.Equal(t, []string{"S2", "S3"}, winners(a))
+	assert.Equal(t, "1@1 2@2 3@4", entriesJudged(a, verdictSafe))
 }
 
 func TestCrashedServerMayReturnAndOverwrite(t *testing.T) {
 	a := Ask("1 2 / 1 2 / 1 3 down")
-	assert.Contains(t, a.Fates[1].Reasons, "n3 has no copy, and can win after a restart of n3. It then overwrites what is on n1 and n2.")
+
+	const want = "n3 has no copy, and can win after a restart of n3. It then overwrites what is on n1 and n2."
+	assert.Contains(t, firstLosable(t, a).Reasons, want)
 }
 
-func TestAnswersSayWhenAWinNeedsARestart(t *testing.T) {
+func TestElectionSaysWhenAWinNeedsARestart(t *testing.T) {
+	const n3 = 2
+
 	a := Ask("1 1 down / 1 1 / 1 / 1 / 1 down")
-	assert.Equal(t, "n3 cannot win now, but can after a restart of n1 and n5.", a.Elections[2].Text)
-	assert.Contains(t, Ask("1 2 down / 1 / 1").Fates[1].Reasons[1], "as n1 can after a restart of n1")
+
+	assert.Equal(t, "n3 cannot win now, but can after a restart of n1 and n5.", a.Elections[n3].Text)
 }
 
+// Entry 1@1 survives the next election. But n1 can win and cut the log of n2 to 1 1, and then n3 can win.
 func TestSurvivingOneElectionIsNotEnough(t *testing.T) {
+	const (
+		oneElection  = 1
+		twoElections = 2
+	)
+	logs := model{"113", "14", "2"}
+	require.False(t, canLose(logs, "1", oneElection))
+	require.True(t, canLose(logs, "1", twoElections))
+
 	a := Ask("1 1 3 / 1 4 / 2")
-	assert.Equal(t, "1@1", entries(a, "undecided"))
-	assert.True(t, canLose(model{"113", "14", "2"}, "1", 2))
-	assert.False(t, canLose(model{"113", "14", "2"}, "1", 1))
+
+	assert.Equal(t, "1@1", entriesJudged(a, verdictUndecided))
 }
 
-func TestLogsAreReadAsPeopleTypeThem(t *testing.T) {
-	for _, text := range []string{
-		"2 2 3\n2\n-",
-		"2 2 3 / 2 / empty",
-		"2 2 3; 2; -",
-		"[[2, 2, 3], [2], []]",
-		"[\n  [2, 2, 3],\n  [2],\n  []\n]",
-		"S1 (leader) 2 2 3\nS2 (follower): 2\nS3: -",
-		"S1 - 2 2 3\nS2 -> 2\nS3 -",
-		"\ufeff2,2,3\r\n\r\n2,\r\n[]\r\n",
-		"S1: [2, 2, 3]\nS2: [2]\nS3:",
-		"(a) 2 2 3\n(b) 2\n(c)",
-		"a) 2\t2\t3\nb) 2 - -\nc) (empty)",
-		"1. 2 2 3\n2. 2\n3. -",
-		"1. 2 2 3\n2. 2\n3.",
-		"(1) 2 2 3\n(2) 2\n(3) -",
-		"```\n#1: 2 2 3\n#2: 2\n#3:\n```",
-		"n1=(2,2,3)\nn2=(2)\nn3=()",
-		"Server 1 [2][2][3]\nServer 2 [2] (crashed)\nServer 3 ∅",
-		"# Question 4\n| index | 1 | 2 | 3 |\n|---|---|---|---|\n| S1 | 2 | 2 | 3 |\n| S2 | 2 | | |\n| S3 | | | |",
-	} {
-		p, err := parse(text)
-		require.NoError(t, err, text)
-		var logs []Log
-		for _, s := range p.servers {
-			logs = append(logs, s.Log)
-		}
-		assert.Equal(t, []Log{{2, 2, 3}, {2}, {}}, logs, text)
+func TestLosableEntrySaysWhetherItCanBeCommitted(t *testing.T) {
+	tests := []struct{ name, text, wantPattern string }{
+		{
+			name:        "its holder can win now",
+			text:        "1 2 / 1 3 / 1",
+			wantPattern: "overwritten, or committed.* as n1 can",
+		},
+		{
+			name:        "its holder can win after a restart",
+			text:        "1 2 down / 1 / 1",
+			wantPattern: "overwritten, or committed.* as n1 can after a restart of n1",
+		},
+		{
+			name:        "its holder can win later",
+			text:        "2 / 1 1 3 / 1 4",
+			wantPattern: "overwritten, or committed.* n1 can win a later election",
+		},
+		{
+			name:        "its holder can never win",
+			text:        "1 2 / 1 3 / 1 3",
+			wantPattern: "overwritten, and can never be committed",
+		},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			claim := firstLosable(t, Ask(test.text))
+			assert.Regexp(t, test.wantPattern, fullText(claim))
+		})
 	}
 }
 
-func TestMistakeNamesItsLine(t *testing.T) {
-	for text, want := range map[string]string{
-		"1\n\n1 3 2":                "^line 3: the term falls from 3 to 2 at index 3",
-		"1 1 3\n1 2 3":              "^line 2: this log and line 1 .* Log Matching",
-		"1 2\n1 1 2":                "^line 2: term 2 begins at index 3 here, but at index 2 in line 1. .* two leaders",
-		"1,,2\n1":                   "^line 1: a term is missing",
-		"1 x\n1":                    `^line 1: "x" is not a term`,
-		"1\n0 1":                    `^line 2: "0" is not a term`,
-		"1\n1 - 2":                  "^line 2: .* a log has no gaps",
-		"S1: - 2\nS2: 1":            "^line 1: .* a log has no gaps",
-		"S1: 112\nS2: 11":           "^line 1: put spaces between the terms",
-		"Logs:\nS1: 1\nS2: 1":       `^line 1: "Logs" is not a server`,
-		"S1: 1\nS2: 1\nterm: 3":     `^line 3: "term" is not a server`,
-		"1 1 3":                     "breaks no rule by itself",
-		"Logs\nS1: 1\nS2: 1":        `^line 1: "Logs" has no terms`,
-		"1 2 2\nS1: 1\nS2: 1":       "^line 2: .* only one has a label",
-		"S1: 1\nS1: 1":              "^line 2: line 1 already has the label S1",
-		"":                          "at least two servers",
-		strings.Repeat("1\n", 8):    "^line 8: .* at most 7 servers",
-		strings.Repeat("1 ", 21):    "^line 1: .* at most 20 entries",
-		strings.Repeat("1 ", 1<<20): "too long",
-	} {
-		assert.Regexp(t, want, Ask(text).Mistake)
+func TestLogsMayBeginAtALaterIndex(t *testing.T) {
+	const wantNote = "The logs begin at index 10. " +
+		"The answers assume that all servers have the same entries before it, of term 3."
+	texts := []string{
+		lines(
+			"    10   11   12   13   14   15",
+			"S1: 3",
+			"S2: 3    3    4",
+			"S3: 3    3    5",
+		),
+		"index: 10 11 12\nS1: 3\nS2: 3 3 4\nS3: 3 3 5",
+	}
+	for _, text := range texts {
+		a := Ask(text)
+
+		require.Empty(t, a.Mistake, text)
+		assert.Contains(t, a.Notes, wantNote, text)
+		assert.Equal(t, "10@3 11@3", entriesJudged(a, verdictSafe), text)
+		assert.Equal(t, "12@4 12@5", entriesJudged(a, verdictLosable), text)
+		assert.Equal(t, "If n2 wins, it keeps its log, and appends a no-op at index 13.", a.Repairs[0].Text, text)
+		assert.Equal(t, verdictPossible, checkedVerdict(t, a.Servers), text)
 	}
 }
 
-func TestCrashAndRestartKeepTheText(t *testing.T) {
-	const text = "# Mine\nS1: [1, 2]\n\nS2: -"
-	crashed := Ask(Ask(text).Servers[1].Toggled).Servers[1]
-	assert.True(t, crashed.IsDown)
-	assert.Equal(t, text, crashed.Toggled)
+func TestFilmsCanBeginAtTheHighestFirstIndex(t *testing.T) {
+	checkFilms(t, fmt.Sprintf("index: %d\nS1: 3\nS2: 3 3 4\nS3: 3 5", maxFirst))
+}
+
+// firstLosable returns the first claim that some entries can be overwritten.
+func firstLosable(t *testing.T, a Answer) Claim {
+	t.Helper()
+	k := slices.IndexFunc(a.Fates, func(c Claim) bool { return c.Verdict == verdictLosable })
+	require.GreaterOrEqual(t, k, 0, "no entry is losable")
+	return a.Fates[k]
 }

@@ -1,59 +1,54 @@
 package typedlogs
 
-import (
-	"fmt"
-	"strings"
+import "dbdb/raft"
 
-	"dbdb/raft"
-	"dbdb/tests/sim/play"
-)
+// This file holds the servers that the student has typed, and selects among them.
 
-// cluster holds the typed servers. This package identifies a server by its position, starting at 0.
+// Server is a server as one line of the text describes it.
+type Server struct {
+	Label  string `json:"label"` // the student's name for the server, or empty
+	Log    Log    `json:"log"`
+	IsDown bool   `json:"down"`
+	// Toggled is the whole text with this server crashed if it is up, or restarted if it is down.
+	// The page switches to that text when the student clicks to crash or restart the server.
+	Toggled string `json:"toggled"`
+
+	line    int             // counted from 1
+	entries []compoundEntry // nil if the student has typed bare terms
+}
+
+// cluster holds the servers in their typed order. An int that stands for a server is an index into this slice.
 type cluster []Server
 
 func (c cluster) quorum() int { return len(c)/2 + 1 }
 
-// term returns a term above every typed one, so that no earlier leader or vote still counts.
-func (c cluster) term() (term raft.Term) {
+// term returns the term in which the servers begin an election's script. It is above every term in the logs, so that
+// no earlier leader or vote still counts.
+func (c cluster) term() raft.Term {
+	var highest raft.Term
 	for _, s := range c {
-		term = max(term, s.Log.lastTerm()+1)
+		highest = max(highest, s.Log.lastTerm())
 	}
-	return term
+	return highest + 1
 }
 
-func (c cluster) where(matches func(k int) bool) (servers []int) {
-	for k := range c {
-		if matches(k) {
-			servers = append(servers, k)
+// down returns the servers that have crashed.
+func (c cluster) down() []int {
+	return c.where(func(server int) bool { return c[server].IsDown })
+}
+
+// holders returns the servers whose logs begin with a prefix.
+func (c cluster) holders(prefix Log) []int {
+	return c.where(func(server int) bool { return c[server].Log.hasPrefix(prefix) })
+}
+
+// where returns the servers that match a condition, in ascending order.
+func (c cluster) where(matches func(server int) bool) []int {
+	var servers []int
+	for server := range c {
+		if matches(server) {
+			servers = append(servers, server)
 		}
 	}
 	return servers
 }
-
-func (c cluster) down() []int { return c.where(func(k int) bool { return c[k].IsDown }) }
-
-func (c cluster) holders(prefix Log) []int {
-	return c.where(func(k int) bool { return c[k].Log.has(prefix) })
-}
-
-// command returns the command that starts servers with these logs.
-func (c cluster) command() string {
-	command := fmt.Sprintf("cluster %d bare-logs term=%d", len(c), c.term())
-	for k, s := range c {
-		if len(s.Log) > 0 {
-			command += " " + name(k) + "=" + strings.NewReplacer("[", "(", " ", ",", "]", ")").Replace(fmt.Sprint(s.Log))
-		}
-	}
-	return command
-}
-
-func name(server int) string { return fmt.Sprintf("n%d", server+1) }
-
-func eachName(servers []int) (all []string) {
-	for _, k := range servers {
-		all = append(all, name(k))
-	}
-	return all
-}
-
-func names(servers []int) string { return play.Listed(eachName(servers)) }

@@ -15,8 +15,12 @@ import (
 //	node1: term 8, votedFor "node3", log [snapshot:63@5 64@5..66@5 67@8], members [node1 node2]; is down
 //
 // The lab writes an entry as index@term. Of several entries with one term, it writes only the first and the last.
+//
+// A snapshot hides the terms before its last entry. This file recovers those terms from other logs where it can, and
+// otherwise lets all logs begin at a later index.
 
 var (
+	// labLine captures a node's name, and the text between the brackets of its log.
 	labLine = regexp.MustCompile(`(\w+): term \d+, votedFor ".*", log \[(.*?)\]`)
 	// labRange matches "snapshot:63@5", "64@5..66@5" and "67@8".
 	labRange = regexp.MustCompile(`^(?:snapshot:)?\d+@\d+$|^\d+@\d+\.\.\d+@\d+$`)
@@ -25,22 +29,30 @@ var (
 // hiddenTerm stands for the term of an entry that a snapshot has replaced. A snapshot keeps only its last term.
 const hiddenTerm raft.Term = 0
 
-// readLabLines skips all other lines, so that a student can paste the lines around them too.
-func (p *picture) readLabLines() error {
+// readLabLines makes a server of each line that reports a node's log. It skips all other lines, so that a student can
+// paste more of the lab's output.
+func (p *parser) readLabLines() error {
 	for k, line := range p.lines {
 		match := labLine.FindStringSubmatch(line)
 		if match == nil {
 			continue
 		}
-		r := row{line: k + 1}
-		log, err := parseLabLog(match[2])
+		node, logText := match[1], match[2]
+		lineNumber := k + 1
+		log, err := parseLabLog(logText)
 		if err != nil {
-			return atLine(r.line, err)
+			return atLine(lineNumber, err)
 		}
-		s := Server{Label: match[1], Log: log, IsDown: downRemark.MatchString(line), Toggled: p.toggleDown(r), line: r.line}
-		p.servers = append(p.servers, s)
+		p.servers = append(p.servers, Server{
+			Label:   node,
+			Log:     log,
+			IsDown:  downRemark.MatchString(line),
+			Toggled: p.toggleDown(lineNumber),
+			line:    lineNumber,
+		})
 	}
-	p.note("Of the lab’s output, the answers use only the nodes’ logs, and which nodes are down. Each of those nodes counts as a member.")
+	p.note("Of the lab’s output, the answers use only the nodes’ logs, and which nodes are down. " +
+		"Each of those nodes counts as a member.")
 	p.revealHiddenTerms()
 	if err := p.skipSharedEntries(); err != nil {
 		return err
@@ -48,7 +60,7 @@ func (p *picture) readLabLines() error {
 	return p.addOmittedEntries()
 }
 
-// parseLabLog reads the text between the brackets of a log.
+// parseLabLog reads the text between the brackets of a log. The result begins at index 1, even after a snapshot.
 func parseLabLog(text string) (Log, error) {
 	const maxIndex = maxFirst + maxEntries - 1
 	log := Log{}
@@ -56,7 +68,7 @@ func parseLabLog(text string) (Log, error) {
 		if !labRange.MatchString(word) {
 			return nil, fmt.Errorf("%.20q is no entry. The lab writes an entry as index@term", word)
 		}
-		numbers := numbersIn(word)
+		numbers := numbersIn(word) // A single entry has two numbers, and is both the first and the last of its range.
 		first, term := numbers[0], numbers[1]
 		last, lastTerm := numbers[len(numbers)-2], numbers[len(numbers)-1]
 		if last > maxIndex {
@@ -65,7 +77,8 @@ func parseLabLog(text string) (Log, error) {
 		if term < 1 || term > maxTerm || lastTerm != term {
 			return nil, fmt.Errorf("%.20q must have one term, from 1 to %d", word, maxTerm)
 		}
-		if strings.HasPrefix(word, "snapshot:") && len(log) == 0 && first > 0 {
+		isLeadingSnapshot := strings.HasPrefix(word, "snapshot:") && len(log) == 0
+		if isLeadingSnapshot && first > 0 {
 			log = slices.Repeat(Log{hiddenTerm}, first-1)
 		}
 		if first != len(log)+1 || last < first {
@@ -88,12 +101,15 @@ func (l Log) hidden() (count int) {
 
 // revealHiddenTerms copies the terms that a snapshot hides from a log that has the snapshot's last entry. By Log
 // Matching, both logs are identical up to that entry.
-func (p *picture) revealHiddenTerms() {
+func (p *parser) revealHiddenTerms() {
+	// The logs that hide the least come first, so that a log can pass on the terms that it has just received.
+	// The clone shares its logs with p.servers.
 	servers := slices.Clone(p.servers)
 	slices.SortFunc(servers, func(a, b Server) int { return cmp.Compare(a.Log.hidden(), b.Log.hidden()) })
 	for k, s := range servers {
 		for _, source := range servers[:k] {
 			hidden := s.Log.hidden()
+			// The snapshot's last entry is the first entry that is not hidden.
 			hasLastEntry := hidden > 0 && hidden < len(source.Log) && source.Log[hidden] == s.Log[hidden]
 			if hasLastEntry {
 				copy(s.Log[:hidden], source.Log)
@@ -102,23 +118,27 @@ func (p *picture) revealHiddenTerms() {
 	}
 }
 
-// skipSharedEntries lets the picture begin at a later index, if the earlier terms are hidden or if the logs would not
+// skipSharedEntries lets the logs begin at a later index, if the earlier terms are hidden or if the logs would not
 // fit. All logs must have the same entry at that index, so that the skipped entries change no answer.
-func (p *picture) skipSharedEntries() error {
+func (p *parser) skipSharedEntries() error {
 	shared := len(p.servers[0].Log)
 	for _, s := range p.servers {
 		shared = min(shared, s.Log.shared(p.servers[0].Log))
 	}
+	latestFirst := max(shared, 1)
 	p.first = 1
 	for _, s := range p.servers {
 		firstVisible := s.Log.hidden() + 1
-		if firstVisible > max(shared, 1) {
-			return atLine(s.line, fmt.Errorf("the snapshot hides the terms before index %d, and another log may differ there", firstVisible))
+		if firstVisible > latestFirst {
+			err := fmt.Errorf("the snapshot hides the terms before index %d, and another log may differ there", firstVisible)
+			return atLine(s.line, err)
 		}
 		firstToFit := len(s.Log) - maxEntries + 1
-		if firstToFit > max(shared, 1) {
-			return atLine(s.line, fmt.Errorf("this log has %d entries beyond those that all logs share, but there is room for only %d. "+
-				"Shorten it by hand", len(s.Log)-shared, maxEntries-min(shared, 1)))
+		if firstToFit > latestFirst {
+			room := maxEntries - min(shared, 1) // The last shared entry, if there is one, takes up room too.
+			err := fmt.Errorf("this log has %d entries beyond those that all logs share, but there is room for only %d. "+
+				"Shorten it by hand", len(s.Log)-shared, room)
+			return atLine(s.line, err)
 		}
 		p.first = max(p.first, firstVisible, firstToFit)
 	}

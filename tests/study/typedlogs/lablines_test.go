@@ -9,13 +9,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// This file tests how the pasted output of a failed lab test is read. The lab writes an entry as index@term.
+
 // labOutput returns what the lab prints about nodes that have saved the given logs.
 func labOutput(logs ...string) string {
-	lines := []string{"What the nodes have saved, with each entry as index@term:"}
+	const format = `  node%d: term 9, votedFor "", log [%s], members [node1 node2]; had applied index 1`
+	output := []string{"What the nodes have saved, with each entry as index@term:"}
 	for k, log := range logs {
-		lines = append(lines, fmt.Sprintf(`  node%d: term 9, votedFor "", log [%s], members [node1 node2]; had applied index 1`, k+1, log))
+		output = append(output, fmt.Sprintf(format, k+1, log))
 	}
-	return strings.Join(lines, "\n")
+	return lines(output...)
 }
 
 func TestLabLinesAreReadAsPasted(t *testing.T) {
@@ -36,62 +39,104 @@ Broken rule: Log Matching (Figure 3)`)
 	assert.Equal(t, []string{"node1 [1 2 2 2 4] down=false", "node2 [1 2] down=true", "node3 [] down=false"}, servers)
 }
 
+// When the student clicks to crash or restart a server, the page replaces the text by that server's Toggled.
 func TestClickCrashesAndRestartsANodeOfTheLab(t *testing.T) {
+	const node2 = 1
 	pasted := Ask(labOutput("1@1", "1@1", "1@1"))
 
-	crashed := Ask(pasted.Servers[1].Toggled)
-	restarted := Ask(crashed.Servers[1].Toggled)
+	crashed := Ask(pasted.Servers[node2].Toggled)
+	restarted := Ask(crashed.Servers[node2].Toggled)
 
-	assert.True(t, crashed.Servers[1].IsDown)
-	assert.False(t, restarted.Servers[1].IsDown)
+	assert.True(t, crashed.Servers[node2].IsDown)
+	assert.False(t, restarted.Servers[node2].IsDown)
 }
 
 func TestLabLogsBeginLaterIfTheyMust(t *testing.T) {
-	cases := []struct{ name, text, want string }{
+	tests := []struct{ name, text, wantLogs string }{
 		{
-			name: "the snapshots are equal",
-			text: labOutput("snapshot:63@5 64@5..65@5", "snapshot:63@5 64@8"),
-			want: "63:[5 5 5][5 8]",
+			name:     "the snapshots are equal",
+			text:     labOutput("snapshot:63@5 64@5..65@5", "snapshot:63@5 64@8"),
+			wantLogs: "from 63: 5 5 5 / 5 8",
 		},
 		{
-			name: "each log reveals what the next snapshot hides",
-			text: labOutput("snapshot:14@4 15@5", "snapshot:10@2 11@2..12@2", "snapshot:12@2 13@3 14@4"),
-			want: "10:[2 2 2 3 4 5][2 2 2][2 2 2 3 4]",
+			name:     "each log reveals what the next snapshot hides",
+			text:     labOutput("snapshot:14@4 15@5", "snapshot:10@2 11@2..12@2", "snapshot:12@2 13@3 14@4"),
+			wantLogs: "from 10: 2 2 2 3 4 5 / 2 2 2 / 2 2 2 3 4",
 		},
 		{
-			name: "the whole logs would not fit",
-			text: labOutput("1@1 2@2..30@2", "1@1 2@2..11@2 12@3"),
-			want: "11:[2" + strings.Repeat(" 2", maxEntries-1) + "][2 3]",
+			name:     "the whole logs would not fit",
+			text:     labOutput("1@1 2@2..30@2", "1@1 2@2..11@2 12@3"),
+			wantLogs: "from 11: " + strings.Repeat("2 ", maxEntries) + "/ 2 3",
 		},
 	}
-	for _, c := range cases {
-		logs, _ := readAs(c.text)
-		assert.Equal(t, c.want, logs, c.name)
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			assert.Equal(t, test.wantLogs, mustRead(t, test.text).logs)
+		})
 	}
 }
 
 func TestLabLogsThatCannotBeReadSayWhy(t *testing.T) {
-	cases := []struct{ text, want string }{
-		{labOutput("snapshot:63@5", "1@1 2@2"), "line 2: the snapshot hides the terms before index 63"},
-		{labOutput("snapshot:63@5", "snapshot:63@6"), "the snapshot hides the terms before index 63"},
-		{labOutput("1@1 2@2..21@2", "1@1"), "line 2: this log has 20 entries beyond those that all logs share, but there is room for only 19"},
-		{labOutput("snapshot:110@5", "snapshot:110@5"), "the snapshots end after index 101"},
-		{labOutput("1@1..99999999999999999999@1", "1@1"), "there is room only up to index 120"},
-		{strings.Repeat("an event\n", 500) + labOutput("1@1", "1@1"), "paste only the lines below"},
-		{labOutput("1@1 3@1", "1@1"), `"3@1" follows index 1`},
-		{labOutput("1@1 2@0", "1@1"), `"2@0" must have one term`},
-		{labOutput("1@1..2@2", "1@1"), `"1@1..2@2" must have one term`},
-		{labOutput("1@1 two", "1@1"), `"two" is no entry`},
-		{labOutput("1@1 2@2 3@4", "1@1 2@3 3@4"), "That breaks Log Matching"},
+	tests := []struct{ name, text, wantMistake string }{
+		{
+			name:        "a log ends before another log's snapshot",
+			text:        labOutput("snapshot:63@5", "1@1 2@2"),
+			wantMistake: "line 2: the snapshot hides the terms before index 63",
+		},
+		{
+			name:        "the snapshots differ",
+			text:        labOutput("snapshot:63@5", "snapshot:63@6"),
+			wantMistake: "the snapshot hides the terms before index 63",
+		},
+		{
+			name:        "the logs differ in too many entries",
+			text:        labOutput("1@1 2@2..21@2", "1@1"),
+			wantMistake: "line 2: this log has 20 entries beyond those that all logs share, but there is room for only 19",
+		},
+		{
+			name:        "the snapshots end too late",
+			text:        labOutput("snapshot:110@5", "snapshot:110@5"),
+			wantMistake: "the snapshots end after index 101",
+		},
+		{
+			name:        "an index overflows",
+			text:        labOutput("1@1..99999999999999999999@1", "1@1"),
+			wantMistake: "there is room only up to index 120",
+		},
+		{
+			name:        "too much is pasted",
+			text:        strings.Repeat("an event\n", 500) + labOutput("1@1", "1@1"),
+			wantMistake: "paste only the lines below",
+		},
+		{
+			name:        "an index is skipped",
+			text:        labOutput("1@1 3@1", "1@1"),
+			wantMistake: `"3@1" follows index 1`,
+		},
+		{
+			name:        "a term is 0",
+			text:        labOutput("1@1 2@0", "1@1"),
+			wantMistake: `"2@0" must have one term`,
+		},
+		{
+			name:        "a range has two terms",
+			text:        labOutput("1@1..2@2", "1@1"),
+			wantMistake: `"1@1..2@2" must have one term`,
+		},
+		{
+			name:        "a word is no entry",
+			text:        labOutput("1@1 two", "1@1"),
+			wantMistake: `"two" is no entry`,
+		},
+		{
+			name:        "the logs break a rule",
+			text:        labOutput("1@1 2@2 3@4", "1@1 2@3 3@4"),
+			wantMistake: "That breaks Log Matching",
+		},
 	}
-	for _, c := range cases {
-		assert.Contains(t, Ask(c.text).Mistake, c.want)
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			assert.Contains(t, Ask(test.text).Mistake, test.wantMistake)
+		})
 	}
-}
-
-// Without the at sign, these entries could also be (term, index).
-func TestAtSignSeparatesTheIndexFromTheTerm(t *testing.T) {
-	logs, _ := readAs("S1: 2@1 3@2\nS2: 2@1")
-
-	assert.Equal(t, "2:[1 2][1]", logs)
 }

@@ -5,38 +5,33 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+
+	"dbdb/raft"
 )
 
-// This file lists the steps that turn the typed text into servers, and checks the result.
+// This file lists the steps that turn the typed text into servers, and checks the result. Students copy logs from
+// slides, exams and program output, so the steps accept many notations. Where a text is ambiguous, they pick one
+// reading and add a note for the student. doc.go defines row, header, label and compound entry.
 
-// These limits keep the answers quick, and the picture readable.
+// These limits keep the answers quick, and the page readable.
 const (
 	maxBytes   = 4000
 	minServers = 2
 	maxServers = 7
-	maxEntries = 20
+	maxEntries = 20 // in one log, from the first typed index on
 	maxTerm    = 999
-	maxLabel   = 12
-	maxFirst   = 101
+	maxLabel   = 12  // in characters
+	maxFirst   = 101 // the highest index at which the typed entries may begin
 )
 
-const notGiven = -1 // an index or a position that the text leaves open
+// notGiven stands for a number that the text leaves open.
+const notGiven = -1
 
 // headingLabel matches a label that names no server, such as "Logs" or "commitIndex".
 var headingLabel = regexp.MustCompile(`(?i)^(logs|servers|(current ?)?terms?|commit ?(index)?)$`)
 
-// Server is one line of the typed text.
-type Server struct {
-	Label   string `json:"label"`
-	Log     Log    `json:"log"`
-	IsDown  bool   `json:"down"`
-	Toggled string `json:"toggled"` // the whole text, after a click has crashed or restarted this server
-	line    int
-	entries []entry // as typed, if they hold more than a term
-}
-
-// picture is the typed text while it is being read.
-type picture struct {
+// parser holds the text, and what the steps have found in it so far.
+type parser struct {
 	lines   []string
 	rows    []row
 	header  row // the row of indexes, if any
@@ -46,33 +41,32 @@ type picture struct {
 	notes   []string // the choices that the text has left open
 }
 
-func (p *picture) note(format string, args ...any) {
-	p.notes = append(p.notes, fmt.Sprintf(format, args...))
-}
-
-func atLine(line int, err error) error { return fmt.Errorf("line %d: %w", line, err) }
-
-// parse returns a picture even with an error, because its notes may explain that error.
-func parse(text string) (*picture, error) {
-	if len(text) > maxBytes && labLine.MatchString(text) {
-		return &picture{}, errors.New(`this text is too long: paste only the lines below "What the nodes have saved"`)
-	}
+// parse reads the servers in a text. It returns the parser even with an error, because the notes may explain that error.
+func parse(text string) (*parser, error) {
 	if len(text) > maxBytes {
-		return &picture{}, fmt.Errorf("this text is too long: type at most %d logs of %d entries", maxServers, maxEntries)
+		return &parser{}, tooLongError(text)
 	}
-	p := &picture{lines: splitLines(text), first: notGiven}
+	p := &parser{lines: splitLines(text), first: notGiven}
 	read := p.readTable
 	if slices.ContainsFunc(p.lines, labLine.MatchString) {
 		read = p.readLabLines
 	}
-	if err := read(); err != nil {
+	err := read()
+	if err != nil {
 		return p, err
 	}
 	return p, p.checkServers()
 }
 
+func tooLongError(text string) error {
+	if labLine.MatchString(text) {
+		return errors.New(`this text is too long: paste only the lines below "What the nodes have saved"`)
+	}
+	return fmt.Errorf("this text is too long: type at most %d logs of %d entries", maxServers, maxEntries)
+}
+
 // readTable reads logs that a student has typed, or has copied from a table.
-func (p *picture) readTable() error {
+func (p *parser) readTable() error {
 	p.findRows()
 	p.guessHeader()
 	if err := p.readLabeledHeaders(); err != nil {
@@ -86,23 +80,24 @@ func (p *picture) readTable() error {
 		return err
 	}
 	p.noteColumns()
-	p.noteReadings()
+	p.noteAmbiguities()
 	return nil
 }
 
-// readServers looks for rich entries only if the rows are not plain terms, so "n1=(1,2)" stays a log of two entries.
-func (p *picture) readServers() error {
-	err := p.readTerms()
-	isRich := func(r row) bool { return richEntry.MatchString(r.text) }
-	if err != nil && slices.ContainsFunc(p.rows, isRich) {
-		return p.readRichEntries()
+// readServers turns each row into a server. It looks for compound entries only if the rows cannot be read as bare
+// terms, so "n1=(1,2)" stays a log of two entries.
+func (p *parser) readServers() error {
+	err := p.readPlainRows()
+	looksCompound := func(r row) bool { return compoundSign.MatchString(r.text) }
+	if err != nil && slices.ContainsFunc(p.rows, looksCompound) {
+		return p.readCompoundEntries()
 	}
 	return err
 }
 
-// addOmittedEntries gives every log the entries before the first index. Their term is the lowest in the
-// picture, so that they invent no term, and change no answer about the other entries.
-func (p *picture) addOmittedEntries() error {
+// addOmittedEntries gives every log the entries before the first index. They get the lowest typed term, so that
+// they add no new term, and change no answer about the typed entries.
+func (p *parser) addOmittedEntries() error {
 	switch {
 	case p.first == 0:
 		return errors.New("the indexes begin at 0. That is either the first entry, or a dummy entry before it. " +
@@ -113,23 +108,30 @@ func (p *picture) addOmittedEntries() error {
 		p.first = 1
 		return nil
 	}
+	lowest := p.lowestTerm()
+	omitted := slices.Repeat(Log{lowest}, p.first-1)
+	for k, s := range p.servers {
+		p.servers[k].Log = slices.Concat(omitted, s.Log)
+	}
+	p.note("The logs begin at index %d. The answers assume that all servers have the same entries before it, of term %d.",
+		p.first, lowest)
+	return nil
+}
+
+// lowestTerm returns the lowest term in any log, or 1 if all logs are empty.
+func (p *parser) lowestTerm() raft.Term {
 	var terms Log
 	for _, s := range p.servers {
 		terms = append(terms, s.Log...)
 	}
 	if len(terms) == 0 {
-		terms = Log{1}
+		return 1
 	}
-	lowest := slices.Min(terms)
-	omitted := slices.Repeat(Log{lowest}, p.first-1)
-	for k, s := range p.servers {
-		p.servers[k].Log = slices.Concat(omitted, s.Log)
-	}
-	p.note("The logs begin at index %d. The answers assume that all servers have the same entries before it, of term %d.", p.first, lowest)
-	return nil
+	return slices.Min(terms)
 }
 
-func (p *picture) checkServers() error {
+// checkServers returns the first mistake in the text. It counts the servers last, so that a lone log is checked too.
+func (p *parser) checkServers() error {
 	for k, s := range p.servers {
 		if err := p.checkServer(s, p.servers[:k]); err != nil {
 			return atLine(s.line, err)
@@ -144,7 +146,8 @@ func (p *picture) checkServers() error {
 	return nil
 }
 
-func (p *picture) checkServer(s Server, earlier []Server) error {
+// checkServer checks a server against the limits, and against the servers in earlier lines.
+func (p *parser) checkServer(s Server, earlier []Server) error {
 	switch {
 	case headingLabel.MatchString(s.Label):
 		return fmt.Errorf("%q is not a server. Remove the line, or begin it with # and a space", s.Label)
@@ -156,8 +159,10 @@ func (p *picture) checkServer(s Server, earlier []Server) error {
 		return fmt.Errorf("a label has at most %d characters", maxLabel)
 	}
 	for _, other := range earlier {
-		if (s.Label == "") != (other.Label == "") {
-			return fmt.Errorf(`of this line and line %d, only one has a label. Label every server, and begin a row of indexes with "index:"`, other.line)
+		onlyOneHasLabel := (s.Label == "") != (other.Label == "")
+		if onlyOneHasLabel {
+			return fmt.Errorf(`of this line and line %d, only one has a label. `+
+				`Label every server, and begin a row of indexes with "index:"`, other.line)
 		}
 		if s.Label != "" && s.Label == other.Label {
 			return fmt.Errorf("line %d already has the label %s", other.line, s.Label)
@@ -165,3 +170,10 @@ func (p *picture) checkServer(s Server, earlier []Server) error {
 	}
 	return checkRules(s, earlier, p.first)
 }
+
+// note tells the student how the parser has read an ambiguous part of the text.
+func (p *parser) note(format string, args ...any) {
+	p.notes = append(p.notes, fmt.Sprintf(format, args...))
+}
+
+func atLine(line int, err error) error { return fmt.Errorf("line %d: %w", line, err) }

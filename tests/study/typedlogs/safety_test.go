@@ -1,0 +1,96 @@
+package typedlogs
+
+import (
+	"flag"
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// This file checks the two proofs of safety.go on every small cluster, against the brute force of explore_test.go.
+
+var (
+	serversFlag   = flag.Int("servers", 4, "the largest cluster in which the safe entries are checked")
+	entriesFlag   = flag.Int("entries", 2, "the longest log in which the safe entries are checked")
+	termsFlag     = flag.Int("terms", 3, "the highest term in the logs in which the safe entries are checked")
+	electionsFlag = flag.Int("elections", 3, "the number of successive elections that a safe entry must survive")
+)
+
+func TestNoElectionsLoseASafeEntry(t *testing.T) {
+	sizes := []size{
+		{servers: 2, entries: 3, terms: 4},
+		{servers: 3, entries: 3, terms: 4}, // In some of these clusters, a loss takes two elections.
+	}
+	for servers := minServers; servers <= *serversFlag; servers++ {
+		sizes = append(sizes, size{servers: servers, entries: *entriesFlag, terms: *termsFlag})
+	}
+
+	checked := 0
+	for _, z := range sizes {
+		for _, m := range z.models() {
+			p, err := parse(m.String())
+			if err != nil {
+				continue // The logs break a rule of Raft, so they get no answers.
+			}
+			safe := modelLog(cluster(p.servers).safePrefix())
+			if safe == "" {
+				continue
+			}
+			checked++
+			require.False(t, canLose(m, safe, *electionsFlag), "%s can be lost in\n%v", safe, m)
+		}
+	}
+	assert.Positive(t, checked)
+	t.Logf("%d clusters have safe entries", checked)
+}
+
+// modelLog writes a log as a model does, with one digit for each entry.
+func modelLog(log Log) string {
+	digits := ""
+	for _, term := range log {
+		digits += fmt.Sprint(term)
+	}
+	return digits
+}
+
+// A server that cannot win the next election may still win a later one. Its last entry can be committed exactly if
+// some server with that entry ever leads.
+func TestExhaustiveSearchAgreesOnWhatCanBeCommitted(t *testing.T) {
+	sizes := []size{{servers: 3, entries: 2, terms: 3, spare: 1}}
+	if !testing.Short() {
+		sizes = append(sizes, size{servers: 3, entries: 2, terms: 4, spare: 1})
+	}
+	if *thoroughFlag {
+		sizes = append(sizes,
+			size{servers: 3, entries: 3, terms: 4, spare: 1},
+			size{servers: 4, entries: 2, terms: 3, spare: 1},
+		)
+	}
+	for _, z := range sizes {
+		t.Run(z.String(), func(t *testing.T) { checkWhatCanBeCommitted(t, z) })
+	}
+}
+
+func checkWhatCanBeCommitted(t *testing.T, z size) {
+	counts := map[bool]int{} // by whether the entry can be committed
+	for _, m := range z.models() {
+		p, err := parse(m.String())
+		if err != nil {
+			continue // The logs break a rule of Raft, so they get no answers.
+		}
+		c := cluster(p.servers)
+		for server, log := range m {
+			if log == "" || m.elects(log) {
+				continue
+			}
+			var noWinners []*election
+			got, _ := c.canStillCommit(c[server].Log, noWinners)
+			want := canEverLead(m, log, z.entries+z.spare)
+			require.Equal(t, want, got, "the last entry of %s in\n%v", log, m)
+			counts[got]++
+		}
+	}
+	t.Logf("%d entries can be committed, and %d cannot", counts[true], counts[false])
+}
