@@ -247,7 +247,7 @@ func TestFilesCanBeRead(t *testing.T) {
 		assert.True(t, strings.HasPrefix(filepath.Base(path), fmt.Sprintf("%02d-", number)), "%s: the next number in %s is %02d", path, folder, number)
 
 		script := play.ParseScript(text)
-		diagram, failure := script.Draw(true)
+		diagram, failure := script.Draw(play.WithRecovery)
 		require.Nil(t, failure, path)
 		assert.Contains(t, diagram, fmt.Sprintf("\n%3d ", len(script)-1), "%s: the last step", path)
 		if strings.HasPrefix(path, "99-") {

@@ -52,7 +52,7 @@ func textsAboutCode(t *testing.T) map[string]string {
 	for _, m := range mutants {
 		texts[mutant.Path(m.Name)] = m.Header
 	}
-	for _, path := range glob(t, "tests/sim/play/places*.go", learn+"[^.]*.go", learn+"*/[^.]*.go", learn+"testdata/cases/*/[^.]*.go") {
+	for _, path := range glob(t, "tests/sim/play/place*.go", learn+"[^.]*.go", learn+"*/[^.]*.go", learn+"testdata/cases/*/[^.]*.go") {
 		_, literals := tokensOf(read(t, path))
 		texts[path] = strings.Join(literals, "\n")
 	}

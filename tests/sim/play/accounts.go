@@ -91,7 +91,7 @@ func (w *witness) accountOfCampaign(n sim.ServerState) string {
 		return although(fmt.Sprintf("%s, and campaigns in term %d", start, n.Term), "it has not voted for itself")
 	}
 	action := fmt.Sprintf("%s, votes for itself in term %d, and requests votes", start, n.Term)
-	if isOnlyVoter(n) {
+	if isOnlyVoter(n) || n.Slow { // On a slow disk, the requests wait until the vote is durable.
 		action = fmt.Sprintf("%s, and votes for itself in term %d", start, n.Term)
 	}
 	return although(action, w.secondVote(n, n.Name, n.Term)...)

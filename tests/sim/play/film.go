@@ -55,7 +55,7 @@ type Event struct {
 	Source string `json:"src,omitempty"`
 
 	Response *sim.Response `json:"response,omitempty"`
-	Account  string        `json:"account,omitempty"` // the server's decision and its reason (see witness.go)
+	Account  string        `json:"account,omitempty"` // the server's decision and its reason (see accounts.go)
 }
 
 // Message is a message in flight.

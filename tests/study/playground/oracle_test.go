@@ -12,7 +12,7 @@ import (
 	"dbdb/tests/sim/play"
 )
 
-// This file is the oracle for the narration. It shares no code with tests/sim/play/witness.go, and reads no account.
+// This file is the oracle for the narration. It shares no code with tests/sim/play/accounts.go, and reads no account.
 // The witness inspects the servers while they run. The oracle instead reconstructs each moment from the film: from the
 // state before a step, and the texts of the messages and rules in it.
 

@@ -312,6 +312,10 @@ func TestReasonsAreThoseOfTheMoment(t *testing.T) {
 			script: "cluster 3; slow n3; timeout n1 n2; deliver n1->n3; crash n3; start n3; deliver n2->n3",
 			says:   "n3 votes for n2, whose log is not behind", omits: "although",
 		},
+		"the requests of a candidate wait for its slow disk": {
+			script: "cluster 3; slow n1; timeout n1",
+			says:   "requests votes once its own vote is durable", omits: "and requests votes",
+		},
 		"the leader gives up for lack of replies, and then raises the term itself": {
 			script: "cluster 3 random-timeouts check-quorum; timeout n1; settle; crash n2 n3; run 400",
 			says:   "n1 times out", omits: "learns of term",

@@ -147,6 +147,7 @@ func TestDifferentCommandsAreFoundInEveryNotation(t *testing.T) {
 	labelStyles := []struct{ first, second string }{
 		{first: "S1: ", second: "S2: "},
 		{first: "S1 ", second: "S2 "},
+		{first: "(a) ", second: "(b) "},
 		{}, // The rows have no labels.
 	}
 	for _, test := range tests {

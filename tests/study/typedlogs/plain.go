@@ -25,8 +25,8 @@ var (
 
 	// plainLabel matches the label of a row. Its alternatives are "old leader:", "Server 1", "(a)", "S1" and "1)".
 	plainLabel = regexp.MustCompile(`(?i)^(?:[^:=]+[:=]|(?:server|node) \d+|\(\pL\w*\)|\pL[\pL\w]*|\d[.)](?:\s|$))[.)]?`)
-	// entryInLabel matches a label that has swallowed the start of an entry, as in "S1 (1,x=" or "S1 1 x=".
-	entryInLabel = regexp.MustCompile(`[(<⟨][^)>⟩]*=$|^(\pL\d*[\s|│]+)?\d+[\s:]+\pL\w*\s*=$`)
+	// entryInLabel matches a label that has swallowed the start of an entry, as in "S1 (1,x=", "S1 1 x=" or "(a) 1 x=".
+	entryInLabel = regexp.MustCompile(`[(<⟨][^)>⟩]*=$|^((\pL\d*|\(\pL\w*\))[\s|│]+)?\d+[\s:]+\pL\w*\s*=$`)
 	// severalNumbers matches entries of more than one number, such as "(1,1) (1,2)" and "1,1 1,2".
 	severalNumbers = regexp.MustCompile(`\d[\s,]+\d+[])>}][\s,|]*[[(<{]|^[\s|]*\d+,\d+([\s|]+\d+,\d+)+$`)
 )

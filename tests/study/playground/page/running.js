@@ -19,7 +19,7 @@ function describeOutcome({ request, server, outcome, detail }) {
 }
 
 // decisions returns the sentences that sum up a step. It adds no reason to an event, because a core may have broken
-// the event's rule. The reasons come from tests/sim/play/witness.go, which checks them.
+// the event's rule. The reasons come from tests/sim/play/accounts.go, which checks them.
 export function decisions(step, before) {
   // Without a clock, there is time to read how a log is repaired, too.
   const isRepair = (e) => play.mode === 'manual' && step.cmd.startsWith('deliver') && ['Leaders 3 failure', 'AppendEntries 4'].includes(e.rule)
