@@ -72,15 +72,15 @@ func isPart(name string) bool {
 // about each part of a world that has everything.
 func worldParts() (parts []string) {
 	everything := cluster.World{
-		Nodes:            5,
-		TLS:              true,
-		Balanced:         true,
-		Impatient:        true,
-		SmallWindow:      true,
-		SmallStructures:  true,
-		Interrupts:       true,
-		Quota:            1,
-		ElectionTimeouts: []time.Duration{time.Second},
+		Nodes:              5,
+		TLS:                true,
+		BehindBalancer:     true,
+		Impatient:          true,
+		SmallSocketBuffers: true,
+		SmallStructures:    true,
+		Interrupts:         true,
+		Quota:              1,
+		ElectionTimeouts:   []time.Duration{time.Second},
 	}
 	reduceWorld(everything, func(part string) bool {
 		parts = append(parts, part)
@@ -93,14 +93,14 @@ func worldParts() (parts []string) {
 func reduceWorld(w cluster.World, keep func(part string) bool) cluster.World {
 	for _, name := range cluster.OptionalWorkloads {
 		if w.Runs(name) && !keep(loadPrefix+name) {
-			w.Idle = append(w.Idle, name)
+			w.DisabledWorkloads = append(w.DisabledWorkloads, name)
 		}
 	}
 	w.StormAtStart = w.StormAtStart && keep(bootstrapStormPart)
 	w.TLS = w.TLS && keep("world:tls")
-	w.Balanced = w.Balanced && keep("world:balancer")
+	w.BehindBalancer = w.BehindBalancer && keep("world:balancer")
 	w.Impatient = w.Impatient && keep("world:impatient")
-	w.SmallWindow = w.SmallWindow && keep("world:buffers")
+	w.SmallSocketBuffers = w.SmallSocketBuffers && keep("world:buffers")
 	w.SmallStructures = w.SmallStructures && keep("world:sizes")
 	w.Interrupts = w.Interrupts && keep(interruptsPart)
 	if w.Quota != 0 && !keep("world:quota") {

@@ -36,7 +36,7 @@ func DrawWorld(seed uint64) World {
 		w.drawElectionTimeouts(r)
 	}
 	// A timed world must be as fast as the real nodes, and the bursts of a crowded world must fill the real limits.
-	if !w.Timed && !w.Crowded {
+	if !w.MeasuresLatency && !w.FillsLimits {
 		w.SmallStructures = !oneIn(r, 8)
 	}
 	return w
@@ -62,19 +62,19 @@ var purposes = [WorldsPerRound]purpose{slow, ordinary, timed, crowdedOnSmallMach
 
 func drawOrdinaryWorld(r *rand.Rand) World {
 	w := World{
-		Nodes:             OneOf(r, 2, 3, 3, 3, 3, 3, 3, 3, 4, 5, 5, 5),
-		Delay:             OneOf(r, 50*µs, 250*µs, 2*ms, 20*ms),
-		Fsync:             OneOf(r, 100*µs, 1*ms, 5*ms, 30*ms),
-		SmallWindow:       oneIn(r, 3),
-		Tokens:            oneIn(r, 3),
-		TLS:               oneIn(r, 6),
-		SnapshotBytes:     OneOf(r, 4*kib, 16*kib, 64*kib),
-		IdempotencyWindow: OneOf[uint32](r, 0, 5, 50),
-		StormAtStart:      oneIn(r, 3),
-		Pace:              OneOf(r, 6, 12),
-		Impatient:         oneIn(r, 2),
-		OneEndpoint:       oneIn(r, 3),
-		Interrupts:        true,
+		Nodes:              OneOf(r, 2, 3, 3, 3, 3, 3, 3, 3, 4, 5, 5, 5),
+		Delay:              OneOf(r, 50*µs, 250*µs, 2*ms, 20*ms),
+		Fsync:              OneOf(r, 100*µs, 1*ms, 5*ms, 30*ms),
+		SmallSocketBuffers: oneIn(r, 3),
+		Tokens:             oneIn(r, 3),
+		TLS:                oneIn(r, 6),
+		SnapshotBytes:      OneOf(r, 4*kib, 16*kib, 64*kib),
+		IdempotencyWindow:  OneOf[uint32](r, 0, 5, 50),
+		StormAtStart:       oneIn(r, 3),
+		PauseFactor:        OneOf(r, 6, 12),
+		Impatient:          oneIn(r, 2),
+		OneEndpoint:        oneIn(r, 3),
+		Interrupts:         true,
 	}
 	if !w.OneEndpoint {
 		w.FixedEndpoints = oneIn(r, 2)
@@ -85,13 +85,13 @@ func drawOrdinaryWorld(r *rand.Rand) World {
 	if oneIn(r, 6) {
 		w.ClusterVersion = raft.OldestVersion
 	}
-	w.Idle = drawIdleWorkloads(r)
-	w.Balanced = oneIn(r, 4)
+	w.DisabledWorkloads = drawDisabledWorkloads(r)
+	w.BehindBalancer = oneIn(r, 4)
 	return w
 }
 
-// drawIdleWorkloads returns the guarantees whose workloads a world leaves out.
-func drawIdleWorkloads(r *rand.Rand) (idle []string) {
+// drawDisabledWorkloads returns the guarantees whose workloads a world leaves out.
+func drawDisabledWorkloads(r *rand.Rand) (idle []string) {
 	for _, guarantee := range OptionalWorkloads {
 		odds := 2
 		switch guarantee {
@@ -133,7 +133,7 @@ func (w *World) makeSlow(r *rand.Rand) {
 
 // makeTimed removes whatever would delay a request, apart from the links and disks.
 func (w *World) makeTimed() {
-	w.Timed = true
+	w.MeasuresLatency = true
 	w.Interrupts = false
 	w.SnapshotBytes = 0 // A new WAL segment costs several fsyncs, so it must be as rare as in production.
 	w.removeRestrictions()
@@ -141,7 +141,7 @@ func (w *World) makeTimed() {
 
 // makeCrowded prepares a world for bursts of requests.
 func (w *World) makeCrowded() {
-	w.Crowded = true
+	w.FillsLimits = true
 	w.TLS = false // Thousands of handshakes are slow to simulate.
 	if w.SmallMachines && w.Fsync > 5*ms {
 		// With small WAL segments, each large value needs several fsyncs. This disk would then take

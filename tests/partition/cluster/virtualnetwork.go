@@ -39,7 +39,7 @@ func (v *Virtual) SlowDown(node int, link simnet.Link) {
 // nodes of the cluster, so a client can always reach every node.
 func (v *Virtual) link(fromHost, toHost netip.Addr) simnet.Link {
 	link := simnet.Link{Delay: ClientDelay}
-	if v.world.SmallWindow && toHost == simnet.Host(clientHost) {
+	if v.world.SmallSocketBuffers && toHost == simnet.Host(clientHost) {
 		link.Window = 1 * kib
 	}
 	from, fromIsNode := v.nodeAt(fromHost)

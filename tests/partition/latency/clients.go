@@ -133,7 +133,7 @@ func (l *Load) StartWatches() {
 	writers := l.rawClients("writer")
 	var watchers []*client.Client
 	for node := range l.Size {
-		watchers = append(watchers, l.goClientAt(node, &run.Link{Patient: true}))
+		watchers = append(watchers, l.goClientAt(node, &run.Link{NoHandicaps: true}))
 	}
 	l.repeat(waitsPerSecond, func(m measurement, number int) result {
 		writer := writers[l.randomNode()]

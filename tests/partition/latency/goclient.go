@@ -26,7 +26,7 @@ type GoClient struct {
 
 // NewGoClient returns a client that uses only one node. Each of its round trips takes longer by distance.
 func (l *Load) NewGoClient(node int, distance time.Duration) GoClient {
-	link := &run.Link{Patient: true}
+	link := &run.Link{NoHandicaps: true}
 	link.Delay.Store(int64(distance))
 	return GoClient{load: l, client: l.goClientAt(node, link), node: node, distance: distance}
 }
@@ -34,7 +34,7 @@ func (l *Load) NewGoClient(node int, distance time.Duration) GoClient {
 // NewMovingGoClient returns a client that knows all nodes. If its first node has failed, the client can meet its bounds
 // only if it finds another node, and stays there.
 func (l *Load) NewMovingGoClient(first int) GoClient {
-	return GoClient{load: l, client: l.NewClient(first, &run.Link{Patient: true}), node: first, mayMove: true}
+	return GoClient{load: l, client: l.NewClient(first, &run.Link{NoHandicaps: true}), node: first, mayMove: true}
 }
 
 // StartWrites times writes of small values.

@@ -31,7 +31,7 @@ func isolateUntilCompacted(n *Nemesis, order []int) {
 	n.compactLogs(others)
 
 	// A watch becomes stale only once a workload has written its key.
-	untilWatchedWrite := time.Duration(n.World.Pace) * 200 * time.Millisecond
+	untilWatchedWrite := time.Duration(n.World.PauseFactor) * 200 * time.Millisecond
 	absence := untilWatchedWrite + workload.WatchBound + time.Second + n.World.TimeForSteps(10)
 	for !n.Overdue(begin, absence) && n.Ctx.Err() == nil {
 		n.Sleep(100 * time.Millisecond)

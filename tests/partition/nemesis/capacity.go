@@ -135,10 +135,10 @@ func expireInBurst(n *Nemesis, order []int) {
 	node, successor := order[0], order[1]
 	end := n.BeginBurst()
 	defer end()
-	c := n.NewClient(node, &run.Link{Patient: true})
+	c := n.NewClient(node, &run.Link{NoHandicaps: true})
 	defer c.Close()
 	keys := 700
-	if n.World.Timed {
+	if n.World.MeasuresLatency {
 		// Other worlds may have small WAL segments. On a slow disk, so many deletions would then outlast any bound.
 		keys = 5500
 	}

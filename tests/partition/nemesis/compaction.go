@@ -36,7 +36,7 @@ func (n *Nemesis) compactLogs(nodes []int) {
 		return
 	}
 
-	c := n.NewClient(via, &run.Link{Patient: true})
+	c := n.NewClient(via, &run.Link{NoHandicaps: true})
 	defer c.Close()
 	filler := strings.Repeat("x", n.World.FillerBytes())
 	written := 0

@@ -28,7 +28,7 @@ func deleteHeldLock(n *Nemesis, order []int) {
 	const key = "deleted"
 	node := order[0]
 	n.awaitFreshConnections()
-	c := n.NewClient(node, &run.Link{Patient: true})
+	c := n.NewClient(node, &run.Link{NoHandicaps: true})
 	defer c.Close()
 	lease := n.takeFreeLock(c, key, client.LockOptions{})
 	if lease == nil {
@@ -97,7 +97,7 @@ func abandonQueue(n *Nemesis, order []int) {
 	n.awaitFreshConnections()
 	holder := n.NewHTTPClient(history.Fairness, "holder", node, run.NodeTimeout)
 	taken := holder.Send(http.MethodPut, path, "") // A lock is held for as long as its key exists.
-	c := n.NewClient(node, &run.Link{Patient: true})
+	c := n.NewClient(node, &run.Link{NoHandicaps: true})
 	defer c.Close()
 	if taken.Outcome != history.Succeeded {
 		return // The lock may be free, so nobody would have to wait.

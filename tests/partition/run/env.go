@@ -80,9 +80,9 @@ func (r *Env) Sleep(d time.Duration) {
 }
 
 // Think makes a client pause between two operations. The pause is random, so that clients do not act in lockstep, and
-// its mean is multiplied by World.Pace. Think also waits for as long as SetSilent has stopped the workloads.
+// its mean is multiplied by World.PauseFactor. Think also waits for as long as SetSilent has stopped the workloads.
 func (r *Env) Think(mean time.Duration) {
-	pause := rand.ExpFloat64() * float64(mean) * float64(r.World.Pace)
+	pause := rand.ExpFloat64() * float64(mean) * float64(r.World.PauseFactor)
 	r.Sleep(time.Duration(pause))
 	r.AwaitSilenceEnd()
 }
@@ -92,7 +92,7 @@ func (r *Env) Think(mean time.Duration) {
 func (r *Env) Await(what string, done func() bool) bool {
 	begin := r.Now()
 	bound := r.World.RecoveryBound()
-	pollInterval := 10 * time.Millisecond * time.Duration(r.World.Pace)
+	pollInterval := 10 * time.Millisecond * time.Duration(r.World.PauseFactor)
 	for r.Ctx.Err() == nil && !done() {
 		if r.Overdue(begin, bound) {
 			summary := fmt.Sprintf("a healthy cluster did not manage within %v: %s", bound, what)

@@ -23,11 +23,11 @@ func (r *Env) NewClient(firstNode int, link *Link) *client.Client {
 		node := (firstNode + k) % r.Size
 		cfg.Endpoints = append(cfg.Endpoints, r.backend.Addr(node))
 	}
-	if link.Patient {
+	if link.NoHandicaps {
 		return r.Connect(cfg, link)
 	}
 	switch {
-	case r.World.Balanced:
+	case r.World.BehindBalancer:
 		cfg.Endpoints = []string{cluster.BalancerAddr}
 		link.setRoute(r.balance)
 	case r.World.OneEndpoint:
@@ -57,7 +57,7 @@ func (r *Env) Connect(cfg client.Config, link *Link) *client.Client {
 	credentials := r.backend.Credentials()
 	cfg.TLS = credentials.TLS
 	cfg.Token = credentials.AppToken
-	if link.Patient {
+	if link.NoHandicaps {
 		cfg.Token = credentials.OperatorToken // No fault revokes this token.
 	}
 	cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) {

@@ -91,7 +91,7 @@ func (c *HTTPClient) SendWith(header http.Header, method, path, body string) Res
 		summary := fmt.Sprintf("unexpected status %d: %s", resp.Status, strings.TrimSpace(resp.Body))
 		c.Violate(verdict.WrongResult, c.Guarantee, summary, resp.Op)
 	}
-	c.Sleep(20 * time.Millisecond * time.Duration(c.World.Pace))
+	c.Sleep(20 * time.Millisecond * time.Duration(c.World.PauseFactor))
 	return resp
 }
 

@@ -14,9 +14,9 @@ import (
 
 // Link stands between one Go client and the nodes. The zero value injects no fault.
 type Link struct {
-	// Patient exempts the client from the handicaps that a run may give its clients. A patient client keeps all its
+	// NoHandicaps exempts the client from the handicaps that a run may give its clients. A patient client keeps all its
 	// endpoints, retries for the usual time, and has a token that no fault revokes.
-	Patient bool
+	NoHandicaps bool
 	// Lossy makes the link hold some responses back, and then break their connections.
 	Lossy bool
 	// Cut makes every write to a connection fail, for as long as it is set.

@@ -63,7 +63,7 @@ func (r *Run) Exercise(workloads map[string]func(*Env), injectFaults func()) {
 	if r.World.Runs(history.Backups) {
 		r.RestoreTarget = r.Backend.StartOtherCluster()
 	}
-	c := r.NewClient(0, &Link{Patient: true})
+	c := r.NewClient(0, &Link{NoHandicaps: true})
 	_, err := c.Set(r.Ctx, LastingKey, "")
 	if err != nil {
 		summary := "a healthy cluster did not accept the initial state: " + err.Error()

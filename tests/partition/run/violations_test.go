@@ -17,7 +17,7 @@ import (
 // runWithoutFaults runs workloads on a simulated cluster of one node, and returns the result.
 func runWithoutFaults(t *testing.T, workloads map[string]func(*Env)) (result history.Result) {
 	synctest.Test(t, func(t *testing.T) {
-		world := cluster.World{Nodes: 1, Pace: 1}
+		world := cluster.World{Nodes: 1, PauseFactor: 1}
 		backend := cluster.NewVirtual(anySeed, world, t.TempDir(), cluster.Output{})
 		defer backend.Close()
 		r := New(t, backend, Config{World: world})

@@ -42,7 +42,7 @@ func useGateway(r *run.Env) {
 	u := gatewayUser{
 		Env:       r,
 		inspector: r.NewHTTPClient(history.Errors, "inspector", 0, time.Second),
-		client:    r.NewClientAt(cluster.GatewayAddr, &run.Link{Patient: true}),
+		client:    r.NewClientAt(cluster.GatewayAddr, &run.Link{NoHandicaps: true}),
 	}
 	for round := 0; r.Running(); round++ {
 		u.inspector.NextNode()

@@ -60,7 +60,7 @@ func newGenerator(r *run.Env, id int) *generator {
 		transactions: r.World.Runs(history.Atomicity),
 		lastSeen:     map[string]uint64{},
 	}
-	if r.World.HasRoom() {
+	if r.World.TakesHeavyLoad() {
 		choices := cluster.Stream(r.Seed, cluster.DataStream) // All generators of a run make the same choices.
 		g.coldKeys = cluster.OneOf(choices, g.coldKeys, manyKeys)
 		g.largestValue = cluster.OneOf(choices, g.largestValue, 6<<10, 40<<10)

@@ -28,7 +28,7 @@ func replaceCluster(r *run.Env) {
 		leaseTTL = 5 * time.Second
 		maxToken = 100 // The rival needs up to one write for each index below the token.
 	)
-	link := &run.Link{Patient: true}
+	link := &run.Link{NoHandicaps: true}
 	holder := r.NewClientAt(r.NodeAddr(0), link)
 	defer holder.Close()
 	lease, err := holder.Lock(r.Ctx, replacedKey, client.LockOptions{TTL: leaseTTL, MaxWait: time.Second})

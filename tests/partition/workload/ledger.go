@@ -47,7 +47,7 @@ func NewLedger(r *run.Env, node int) *Ledger {
 	l := &Ledger{
 		Env:        r,
 		Prefix:     fmt.Sprintf("burst/%d/", r.Now().Milliseconds()),
-		client:     r.NewClient(node, &run.Link{Patient: true}),
+		client:     r.NewClient(node, &run.Link{NoHandicaps: true}),
 		writes:     map[string]ledgerWrite{},
 		watched:    map[string]uint64{},
 		auditBegun: make(chan struct{}),

@@ -40,7 +40,7 @@ type contender struct {
 func contendForLock(r *run.Env) {
 	var latest lastHolder
 	testkit.Concurrently(contenderCount, func(k int) {
-		link := &run.Link{Patient: k == 0} // The first contender never gives up early, whatever the seed.
+		link := &run.Link{NoHandicaps: k == 0} // The first contender never gives up early, whatever the seed.
 		name := fmt.Sprint("contender ", k+1)
 		c := contender{Env: r, name: name, client: r.NewClient(k, link), link: link, latest: &latest}
 		for r.Running() {
@@ -118,7 +118,7 @@ func (c *contender) checkWait(called, maxWait time.Duration, err error) {
 
 // hold keeps the lock for a random time, or until the lease ends. Some holds are long enough to need renewals.
 func (c *contender) hold(lease *client.Lease) {
-	duration := rand.N(20 * time.Millisecond * time.Duration(c.World.Pace))
+	duration := rand.N(20 * time.Millisecond * time.Duration(c.World.PauseFactor))
 	if run.OneIn(6) {
 		duration = rand.N(3 * time.Second)
 	}

@@ -19,7 +19,7 @@ const mebibyte = 1 << 20
 // overflowInSomeSeeds runs after the faults, because so much data would block a slow link. The data is also slow to
 // simulate, so one seed in 32 overflows the change buffer, and one seed in 8 overflows a page.
 func overflowInSomeSeeds(r *run.Env, writer user, gen *generator) {
-	if !r.World.HasRoom() {
+	if !r.World.TakesHeavyLoad() {
 		return
 	}
 	if r.Seed%32 == 30 {

@@ -134,7 +134,7 @@ func startInstance(r *run.Env, node int, key string, ttl time.Duration) (inst in
 		default: // Nobody reads the later results, and they must not block Register.
 		}
 	}
-	c := r.NewClient(node, &run.Link{Patient: true})
+	c := r.NewClient(node, &run.Link{NoHandicaps: true})
 	go func() {
 		defer close(returned)
 		// An error is no violation, because the storage quota may reject the key.

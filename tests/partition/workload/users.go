@@ -108,7 +108,7 @@ func refreshSomeConditions(u user, gen *generator, actions []model.Action) {
 // useHealedCluster requires the Go client, and a raw user of each node, to commit a transaction and to list all keys.
 func useHealedCluster(r *run.Env) {
 	gen := newGenerator(r, 0)
-	withGoClient := goUser{r, r.NewClient(0, &run.Link{Patient: true}), gen}
+	withGoClient := goUser{r, r.NewClient(0, &run.Link{NoHandicaps: true}), gen}
 	var rawUsers []user
 	for node := range r.Size {
 		c := r.NewHTTPClient(history.Linearizability, "final client", node, run.NodeTimeout)
