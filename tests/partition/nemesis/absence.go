@@ -24,22 +24,33 @@ import (
 //
 // It expects the follower to serve reads again soon after the links are healed.
 func isolateUntilCompacted(n *Nemesis, order []int) {
+	const (
+		// The follower first sees a healthy cluster for this long, and must later stop reporting it as healthy.
+		healthyTime  = 2 * time.Second
+		pollInterval = 100 * time.Millisecond
+	)
 	follower, others := order[0], order[1:]
-	n.Sleep(2 * time.Second) // The follower first sees a healthy cluster, and must later stop reporting it as healthy.
+	n.Sleep(healthyTime)
 	n.partition(isolate, order)
 	begin := n.Now()
 	n.compactLogs(others)
 
-	// A watch becomes stale only once a workload has written its key.
-	untilWatchedWrite := time.Duration(n.World.PauseFactor) * 200 * time.Millisecond
-	absence := untilWatchedWrite + workload.WatchBound + time.Second + n.World.TimeForSteps(10)
+	absence := timeToNoticeStaleWatch(n.World)
 	for !n.Overdue(begin, absence) && n.Ctx.Err() == nil {
-		n.Sleep(100 * time.Millisecond)
+		n.Sleep(pollInterval)
 	}
 	if n.IsVirtual() { // A real machine may be too busy for the time limit of this check.
 		witness := others[0]
-		n.checkReturn(follower, witness)
+		n.healAndCheckReturn(follower, witness)
 	}
+}
+
+// timeToNoticeStaleWatch is how long the workloads may need to report a watch that has stopped showing changes.
+func timeToNoticeStaleWatch(w cluster.World) time.Duration {
+	const margin, marginSteps = time.Second, 10
+	// A watch becomes stale only once a workload has written its key, and the workloads pause between their writes.
+	untilWatchedWrite := time.Duration(w.PauseFactor) * 200 * time.Millisecond
+	return untilWatchedWrite + workload.WatchBound + margin + w.TimeForSteps(marginSteps)
 }
 
 // stopUntilCompacted checks that a follower recovers from a long stop.
@@ -66,7 +77,7 @@ func stopUntilCompacted(n *Nemesis, order []int) {
 	n.set(follower, healthy)
 	n.checkStaleReadAfterRestart(follower)
 	witness := others[0]
-	n.checkReturn(follower, witness)
+	n.healAndCheckReturn(follower, witness)
 }
 
 // checkStaleReadAfterRestart checks a restarted node that cannot hear a leader. The node must serve the keys of its
@@ -89,9 +100,9 @@ func (n *Nemesis) checkStaleReadAfterRestart(node int) {
 	}
 }
 
-// checkReturn heals the links. The follower must soon serve a linearizable read. It must then know the same voters as
-// witness, a node that was not away.
-func (n *Nemesis) checkReturn(follower, witness int) {
+// healAndCheckReturn heals the links. The follower must soon serve a linearizable read. It must then know the same
+// voters as witness, a node that is up to date.
+func (n *Nemesis) healAndCheckReturn(follower, witness int) {
 	name := history.NodeName(follower)
 	n.healLinks()
 	healed := n.Event("nemesis", "%s can reach all other nodes again", name)
@@ -125,19 +136,13 @@ func (n *Nemesis) checkReturn(follower, witness int) {
 	}
 }
 
-// After a link is healed, a node may have to wait for a dial to time out, and then for its backoff before the next dial.
-const (
-	dialTimeout    = 2 * time.Second
-	longestBackoff = 1250 * time.Millisecond
-	reconnectTime  = dialTimeout + longestBackoff
-)
-
 // returnBound is how long a follower may need to serve again, once it can reach a leader.
 func returnBound(w cluster.World) time.Duration {
 	const (
 		// slack allows for the wait for a heartbeat, for interrupted goroutines, and for the pauses between reads.
 		slack = time.Second
-		// In this many steps, the leader's flow-control window must grow, and the follower must install a snapshot.
+		// A step is a round trip and an fsync. Within catchUpSteps, the leader's flow-control window must grow, and the
+		// follower must install a snapshot.
 		catchUpSteps = 40
 	)
 	step := cluster.LongestRoundTrip(w.Delay) + w.LongestFsync()

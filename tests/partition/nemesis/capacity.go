@@ -5,7 +5,6 @@ package nemesis
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"net/http"
 	"slices"
 	"sync/atomic"
@@ -13,7 +12,6 @@ import (
 
 	"dbdb/httpapi/client"
 	"dbdb/kvstore"
-	"dbdb/tests/partition/cluster"
 	"dbdb/tests/partition/history"
 	"dbdb/tests/partition/run"
 	"dbdb/tests/partition/workload"
@@ -38,14 +36,13 @@ func evictSession(n *Nemesis, order []int) {
 	leader := n.leader()
 	followers := slices.DeleteFunc(order, func(node int) bool { return node == leader })
 	idle, restarted := followers[0], followers[1]
-	// The drill borrows the checks of overload.go: with fits set, a write must succeed, and the ledger later verifies
-	// that each write took effect once.
-	b := &burst{Nemesis: n, fits: true, ledger: workload.NewLedger(n.Env, idle)}
+	// The drill borrows the checks of overload.go. In a burst that is within its limit, each write must succeed, and the
+	// ledger's audit verifies that each write took effect once.
+	b := &burst{Nemesis: n, withinLimit: true, ledger: workload.NewLedger(n.Env, idle)}
 	atIdle, atRestarted := b.clientAt(idle), b.clientAt(restarted)
 	firstWrite := b.ledger.Write(atIdle, "")
 
-	cutLink := func(l cluster.Links, _ []int, _ *rand.Rand) { l.Separate([]int{idle}, []int{leader}) }
-	n.partition(cutLink, followers)
+	n.partition(separating(idle, leader), followers)
 	var lastWrite run.Response
 	for range kvstore.MaxSessions {
 		n.set(restarted, nodeState{down: true})
@@ -55,14 +52,17 @@ func evictSession(n *Nemesis, order []int) {
 			return lastWrite.Outcome == history.Succeeded
 		})
 	}
-	// The eviction is certain only if the leader has not changed, because the idle follower could reach any other leader.
-	if firstWrite.Outcome == history.Succeeded && firstWrite.Leadership() == lastWrite.Leadership() {
+	// The drill records that it has reached the limit on sessions only if the eviction is certain. The idle follower must
+	// have had a session, and the leader must not have changed, because the follower could reach any other leader.
+	hadSession := firstWrite.Outcome == history.Succeeded
+	if hadSession && firstWrite.Leadership() == lastWrite.Leadership() {
 		n.Reach(history.Sessions)
 	}
 
 	n.healLinks()
 	n.awaitFreshConnections()
-	if n.awaitRecovery() {
+	hasRecovered := n.awaitRecovery()
+	if hasRecovered {
 		testkit.Concurrently(laterWrites, func(int) { b.writeSmallValue(atIdle) })
 	}
 	b.ledger.Audit()
@@ -70,8 +70,9 @@ func evictSession(n *Nemesis, order []int) {
 
 // readInBurst checks that reads stay linearizable when they must wait for their turn.
 //
-// It sends more concurrent reads to a distant node than that node may have requests to the leader, or rounds of
-// heartbeats, in flight. Meanwhile it keeps writing the key at the leader.
+// A follower limits its ReadIndex requests in flight, and a leader limits its rounds of heartbeats in flight. The drill
+// sends more concurrent reads to a distant node than either limit allows. Meanwhile it keeps writing the key at the
+// leader.
 //
 // It expects every read to succeed, and to be no older than any write that returned before the read began.
 func readInBurst(n *Nemesis, order []int) {
@@ -90,7 +91,7 @@ func readInBurst(n *Nemesis, order []int) {
 	var latestWrite atomic.Pointer[run.Response] // the acknowledged write with the highest index
 	latestWrite.Store(&run.Response{})
 	testkit.Concurrently(requests, func(k int) {
-		n.Sleep(time.Duration(k) * time.Millisecond)
+		n.Sleep(time.Duration(k) * time.Millisecond) // One request begins each millisecond.
 		earlierWrite := latestWrite.Load()
 		if k%requestsPerWrite == 0 {
 			write := writer.Send(http.MethodPut, path, "")
@@ -124,30 +125,36 @@ func (n *Nemesis) checkReadAfterWrite(read, write run.Response) {
 // keyIndex returns the index at which a response's key was last written, or 0 if the response has no such index.
 func keyIndex(resp run.Response) uint64 { return resp.Number("ETag") }
 
-// expireInBurst checks that keys expire even if there are more of them than a leader handles in one step.
+// expireInBurst checks that keys expire even if there are more of them than a leader deletes at once.
 //
 // It writes many keys with the same TTL in one transaction. Half of the time, it then requests a leadership transfer,
 // so that a new leader must adopt all the TTLs.
 //
 // It expects all the keys to disappear.
 func expireInBurst(n *Nemesis, order []int) {
-	const prefix = "expiring/"
+	const (
+		prefix = "expiring/"
+		// Only a world that measures latency is sure to have WAL segments of the default size. With small segments and a
+		// slow disk, the deletion of the larger number of keys would outlast any bound.
+		keysWithDefaultSegments = 5500
+		keysWithSmallSegments   = 700
+	)
 	node, successor := order[0], order[1]
 	end := n.BeginBurst()
 	defer end()
-	c := n.NewClient(node, &run.Link{NoHandicaps: true})
+	c := n.newGoClient(node)
 	defer c.Close()
-	keys := 700
+	keys := keysWithSmallSegments
 	if n.World.MeasuresLatency {
-		// Other worlds may have small WAL segments. On a slow disk, so many deletions would then outlast any bound.
-		keys = 5500
+		keys = keysWithDefaultSegments
 	}
 	var sets []client.Op
 	for k := range keys {
 		sets = append(sets, client.Set(fmt.Sprint(prefix, k), "").WithTTL(time.Second))
 	}
 	_, _ = c.Txn(n.Ctx, sets...) // Whatever the transaction's outcome, no key may stay.
-	if n.oneIn(2) {
+	changesLeader := n.oneIn(2)
+	if changesLeader {
 		n.transferLeadership(node, successor)
 	}
 

@@ -20,31 +20,41 @@ const (
 	retainedFillers = 5
 )
 
-// compactLogs writes fillers until the given nodes have discarded the entries that they have now. It does nothing
-// unless the nodes are a majority, because they could not commit the fillers.
+// compactLogs writes fillers until the given nodes have discarded the entries that they have now. In a world with slow
+// links or disks, it only makes a compaction likely. It does nothing unless the nodes are a majority, because fewer
+// nodes could not commit the fillers.
 func (n *Nemesis) compactLogs(nodes []int) {
 	if !n.isMajority(nodes) {
 		return
 	}
 	via := nodes[0]
 	if n.World.Slow {
-		// Each filler needs a new WAL segment. With slow links or disks, a series of fillers would make all other writes
-		// time out. So the nemesis writes a single filler that is large enough for a snapshot, and does not await it.
-		filler := strings.Repeat("x", n.World.SnapshotBytes)
-		c := n.NewHTTPClient(noGuarantee, "filler", via, run.NodeTimeout)
-		c.Send(http.MethodPut, fillerPath, filler)
+		// Each filler needs a new WAL segment, so a series of fillers would make all other writes time out.
+		n.writeOneLargeFiller(via)
 		return
 	}
+	n.writeFillersUntilCompacted(via, nodes)
+}
 
-	c := n.NewClient(via, &run.Link{NoHandicaps: true})
+// writeOneLargeFiller writes a filler that is large enough to cause a snapshot. It does not wait for the snapshot.
+func (n *Nemesis) writeOneLargeFiller(via int) {
+	filler := strings.Repeat("x", n.World.SnapshotBytes)
+	c := n.NewHTTPClient(noGuarantee, "filler", via, run.NodeTimeout)
+	c.Send(http.MethodPut, fillerPath, filler)
+}
+
+// writeFillersUntilCompacted sends fillers to the node via, until each of the nodes has discarded all earlier entries.
+//
+// A node keeps some entries from before its snapshot. The earlier entries are therefore certain to be gone only once the
+// node's snapshot includes retainedFillers fillers.
+func (n *Nemesis) writeFillersUntilCompacted(via int, nodes []int) {
+	c := n.newGoClient(via)
 	defer c.Close()
 	filler := strings.Repeat("x", n.World.FillerBytes())
 	written := 0
-	// A node keeps some entries from before its snapshot. So its snapshot must include retainedFillers fillers, before
-	// the entries that precede the fillers are certain to be gone. goal is the index of the last such filler.
-	var goal uint64
+	var neededIndex uint64 // the index of the last filler that the snapshots must include
 	hasCompacted := func(node int) bool {
-		return written >= retainedFillers && uint64(n.status(node).SnapshotIndex) >= goal
+		return written >= retainedFillers && uint64(n.status(node).SnapshotIndex) >= neededIndex
 	}
 	writeFiller := func() {
 		result, err := c.Set(n.Ctx, fillerKey, filler)
@@ -53,7 +63,7 @@ func (n *Nemesis) compactLogs(nodes []int) {
 		}
 		written++
 		if written == retainedFillers {
-			goal = result.Index
+			neededIndex = result.Index
 		}
 	}
 	for _, node := range nodes {
@@ -67,19 +77,24 @@ func (n *Nemesis) compactLogs(nodes []int) {
 	}
 }
 
-// perhapsCompact often writes two fillers while a fault keeps some nodes away from a healthy majority. Unlike
+// perhapsCompact usually writes a few fillers while a fault keeps some nodes away from a healthy majority. Unlike
 // compactLogs, it does not require a compaction, because the fault may keep any node from the leader.
 func (n *Nemesis) perhapsCompact() {
 	isAnyAway := n.hasHealthyMajority() && len(n.healthyNodes()) < n.Size
-	hasSmallLogs := n.World.SnapshotBytes != 0 // Zero means the default, which would need far more data.
-	if !isAnyAway || !hasSmallLogs || n.World.Slow {
+	if !isAnyAway {
 		return
 	}
-	if n.oneIn(3) {
-		return // The absent nodes should sometimes catch up from the log instead.
+	hasDefaultLogSize := n.World.SnapshotBytes == 0
+	if hasDefaultLogSize || n.World.Slow {
+		return // A log of the default size needs far more data. In a slow world, fillers would hold up all other writes.
 	}
+	catchesUpFromLog := n.oneIn(3) // The absent nodes should not always need a snapshot.
+	if catchesUpFromLog {
+		return
+	}
+	const fillers = 2
 	c := n.NewHTTPClient(noGuarantee, "filler", n.LastLeader(), time.Second)
-	for range 2 {
+	for range fillers {
 		c.Send(http.MethodPut, fillerPath, strings.Repeat("x", n.World.FillerBytes()))
 	}
 }

@@ -17,7 +17,21 @@
 //   - A position is an index that was committed before the first attempt of a write with an idempotency key.
 //
 // Package cluster defines a world, the configuration that a seed draws. Package partition defines a part, a piece of a
-// run that shrinking can leave out.
+// run that can be left out, and shrinking, the search for the parts that a failure needs.
+//
+// # Reading a drill
+//
+// A drill's comment says what the drill checks, what it does, and what it expects. The drill gets a [Nemesis] n, which
+// embeds the run:
+//
+//   - n.World is the run's configuration, and n.Size is its number of nodes.
+//   - n.Await polls a condition, and reports a violation if the condition stays false for too long.
+//   - n.Event describes something that has just happened, as evidence for n.Violate, which reports a violation.
+//   - n.Checked counts a check of a guarantee. A guarantee that was never checked does not pass.
+//   - n.World.TimeForSteps(k) is the time for k round trips and k fsyncs in a world with slow links or disks. In any
+//     other world it is zero.
+//
+// The odds of random choices, as in n.oneIn(4), only set how often the runs take each path. No check depends on them.
 //
 // # Files
 //
@@ -25,6 +39,7 @@
 //
 //	nemesis.go       the type Nemesis, and the start of the cluster
 //	inject.go        the life of a fault: injection, hold, healing and recovery
+//	waits.go         the waits during and after a fault
 //	health.go        the state of the nodes and links, and whether a healthy majority exists
 //	operator.go      the requests with which the nemesis inspects and steers the cluster
 //	loads.go         the load that accompanies a fault
@@ -41,12 +56,13 @@
 //	members.go       the removal and replacement of members
 //	situations.go    drills that leave all checks to the workloads
 //	failover.go      drills for the failure of a leader, and for a slow link
+//	bystanders.go    the clients that watch a leader's failure from the other nodes
 //	absence.go       drills for a follower that returns after a long time
 //	mistakes.go      drills for an operator's mistakes
 //	upgrades.go      drills for a rise of the cluster's version
 //	clientdrills.go  drills for a Go client whose addresses lead to the wrong node
 //	lockdrills.go    drills for the Go client's locks
-//	timed.go         drills for latency
+//	timed.go         drills that time requests, for the guarantee "latency"
 //	overload.go      the drill that sends a burst, and judges the responses
 //	bursts.go        the bursts for overload.go
 //	capacity.go      drills for limits that clients must not notice

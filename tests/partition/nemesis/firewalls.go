@@ -20,7 +20,8 @@ import (
 //
 // It expects the elections to end.
 func blockForLong(n *Nemesis, order []int) {
-	if n.oneIn(2) {
+	followerFailsToo := n.oneIn(2)
+	if followerFailsToo {
 		follower := order[1]
 		hung, down, paused := nodeState{hung: true}, nodeState{down: true}, nodeState{paused: true}
 		failure := cluster.OneOf(n.rand, hung, hung, hung, hung, down, paused) // A repeated choice is more likely.
@@ -29,7 +30,8 @@ func blockForLong(n *Nemesis, order []int) {
 	firewalls := cluster.OneOf[pattern](n.rand, blockVictim, blockVictim, blockAtRandom)
 	n.partition(firewalls, order)
 	if n.load == noLoad {
-		// The nodes must first cope without requests. But only requests can show whether they have coped.
+		// The nodes must first settle without any requests. The workloads then resume, because only their writes can show
+		// whether the cluster makes progress.
 		n.Sleep(n.World.ProgressBound())
 		n.setLoad(usualLoad)
 	}
@@ -39,6 +41,7 @@ func blockForLong(n *Nemesis, order []int) {
 // checkElectionsEnd waits for a quiet period without an election. If an election still begins after the time that the
 // cluster may take to recover, it reports a violation, unless that election is excused.
 func (n *Nemesis) checkElectionsEnd() {
+	const pollInterval = 100 * time.Millisecond
 	quietPeriod := n.World.ProgressBound() + 2*time.Second // This is longer than a node's status may be wrong.
 	limit := n.World.RecoveryBound()
 	unchanged := n.Event("nemesis", "the faults stay unchanged from now on")
@@ -49,15 +52,17 @@ func (n *Nemesis) checkElectionsEnd() {
 		if n.Now()-quietSince >= quietPeriod {
 			return
 		}
-		if quietSince-begin <= limit {
-			n.Sleep(100 * time.Millisecond)
+		hadLateElection := quietSince-begin > limit
+		if !hadLateElection {
+			n.Sleep(pollInterval)
 			continue
 		}
 
-		// An election has begun after the limit, and there are two excuses for it. A leader that cannot commit steps
-		// down, and may win again. DESIGN.md also lets a leader step down while it waits for a follower whose very slow
-		// disk needs several fsyncs for a snapshot.
+		// The first excuse is that no leader can commit. Such a leader steps down, and may win again. A recent commit
+		// refutes this excuse, even if the firewalls leave no healthy majority.
 		canCommit := n.hasHealthyMajority() || n.CommittedSince(quietSince-quietPeriod)
+		// The second excuse is a follower whose very slow disk needs several fsyncs for a snapshot. DESIGN.md lets a
+		// leader step down while it waits for such a follower.
 		awaitsSnapshot := n.World.HasSlowestDisks() && time.Duration(n.lastSnapshot.Load()) >= begin
 		if canCommit && !awaitsSnapshot {
 			summary := fmt.Sprintf("the elections did not end, although the faults had not changed for %v", limit)
@@ -90,7 +95,8 @@ func (n *Nemesis) prepareFirewalls(links cluster.Links) {
 		n.noteForCluster("the firewalls spare about half of the open connections")
 	}
 	// Stateless firewalls need this loop too, to forget the connections that earlier firewalls have spared.
+	sparesConnection := func() bool { return isStateful && n.oneIn(2) }
 	for _, node := range n.Virtual.Nodes {
-		node.SpareConnections(func() bool { return isStateful && n.oneIn(2) })
+		node.SpareConnections(sparesConnection)
 	}
 }

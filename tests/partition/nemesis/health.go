@@ -13,16 +13,20 @@ import (
 // nodeState says which faults a node has.
 type nodeState struct {
 	down   bool // The node's process has ended.
-	paused bool
+	paused bool // The node's process is frozen.
 	hung   bool // The node's disk hangs.
 	// An unreliable node may be stopping, misconfigured or no voter, so no majority can count on it. The flag only
 	// informs the checkers, and does nothing to the node.
 	unreliable bool
 }
 
-// healthy is the state of a node that has no fault.
-var healthy = nodeState{}
+var (
+	healthy              = nodeState{}
+	runningButUnreliable = nodeState{unreliable: true}
+	downAndUnreliable    = nodeState{unreliable: true, down: true}
+)
 
+// String describes the state for the node's log. It ignores the flag unreliable, which the node cannot notice.
 func (s nodeState) String() string {
 	switch {
 	case s.down:
@@ -53,7 +57,8 @@ func (n *Nemesis) set(node int, to nodeState) {
 		n.states[node] = to
 		n.publishHealth()
 	}
-	if to.String() != from.String() {
+	isVisibleChange := to.String() != from.String()
+	if isVisibleChange {
 		n.note(node, "the node is "+to.String())
 	}
 	if to.hung != from.hung {
@@ -67,7 +72,8 @@ func (n *Nemesis) set(node int, to nodeState) {
 	case to.down && !from.down:
 		n.Backend.Kill(node)
 		n.SetDown(node, true)
-		// The node counts as just resumed, because after a power loss its watches stay open until a keep-alive fails.
+		// After a power loss, the node's watches stay open and silent until a keep-alive fails. They thus look like the
+		// watches of a paused node, so the checkers are told that the node has just resumed.
 		n.SetPaused(node, false)
 	case from.down && !to.down:
 		n.SetDown(node, false)
@@ -85,9 +91,9 @@ func (n *Nemesis) setAll(nodes []int, state nodeState) {
 
 // stopGracefully lets a node shut down in its own time, and leaves it down.
 func (n *Nemesis) stopGracefully(node int) {
-	n.set(node, nodeState{unreliable: true})
+	n.set(node, runningButUnreliable)
 	n.Backend.Stop(node)
-	n.set(node, nodeState{unreliable: true, down: true})
+	n.set(node, downAndUnreliable)
 }
 
 // --- Links ---
@@ -109,6 +115,7 @@ func (n *Nemesis) isolateNode(node int) {
 	n.partition(isolate, order)
 }
 
+// setLinks replaces the faults of all links.
 func (n *Nemesis) setLinks(links cluster.Links) {
 	if links.String() != n.links.String() {
 		n.noteForCluster(links.String())
@@ -125,7 +132,10 @@ func (n *Nemesis) slowDown(node int, slow simnet.Link) (undo func()) {
 	return func() { n.restoreSpeed(node) }
 }
 
-func (n *Nemesis) restoreSpeed(node int) { n.Virtual.SlowDown(node, simnet.Link{}) }
+func (n *Nemesis) restoreSpeed(node int) {
+	var noSlowdown simnet.Link
+	n.Virtual.SlowDown(node, noSlowdown)
+}
 
 // --- Healing ---
 
@@ -147,6 +157,7 @@ func (n *Nemesis) heal() {
 
 // --- The healthy majority ---
 
+// publishHealth tells the checkers which nodes must make progress.
 func (n *Nemesis) publishHealth() { n.SetHealthy(n.healthyNodes()) }
 
 func (n *Nemesis) hasHealthyMajority() bool { return len(n.healthyNodes()) > 0 }
@@ -174,9 +185,10 @@ func (n *Nemesis) isMajority(nodes []int) bool { return len(nodes) > n.Size/2 }
 
 // areHealthy reports whether neither the nodes nor the links between them have a fault.
 func (n *Nemesis) areHealthy(nodes []int) bool {
+	var healthyLink cluster.Link
 	for _, from := range nodes {
 		for _, to := range nodes {
-			if n.states[from] != healthy || n.links[from][to] != (cluster.Link{}) {
+			if n.states[from] != healthy || n.links[from][to] != healthyLink {
 				return false
 			}
 		}

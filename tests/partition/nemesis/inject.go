@@ -1,7 +1,7 @@
 package nemesis
 
 // This file takes the faults of a run through their life. The nemesis chooses a victim, injects the fault, holds it for
-// a while, heals it, and usually lets the cluster recover before the next fault.
+// a while, heals it, and often lets the cluster recover before the next fault.
 
 import (
 	"fmt"
@@ -11,19 +11,19 @@ import (
 	"dbdb/raft"
 	"dbdb/tests/partition/cluster"
 	"dbdb/tests/partition/history"
-	"dbdb/tests/partition/workload"
 )
 
 // FaultsPerSeed is small, so that a failing run is quick to replay and to read.
 const FaultsPerSeed = 4
 
 // DrawFaults returns the faults of a seed, in random order: one of the featured drills, and a random choice of the
-// others. Either list may be empty, because the flag -faults can exclude all its faults.
+// others. featured is empty in most worlds, and the flag -faults can empty either list.
 func DrawFaults(seed uint64, featured, others []Fault) []Fault {
 	r := cluster.Stream(seed, cluster.FaultListStream)
 	var drawn []Fault
 	if len(featured) > 0 {
-		// The featured drills take turns, so that even a short campaign has them all.
+		// Each round of consecutive seeds has worlds of every purpose. The featured drills take turns from round to
+		// round, so that even a short campaign has them all.
 		turn := seed / cluster.WorldsPerRound
 		drawn = append(drawn, featured[turn%uint64(len(featured))])
 	}
@@ -34,19 +34,20 @@ func DrawFaults(seed uint64, featured, others []Fault) []Fault {
 	return drawn
 }
 
-// InjectAll injects and heals the faults of a seed, one after another.
+// InjectAll injects and heals the faults of a seed, one after another. It skips the faults that shrinking has left out.
 func (n *Nemesis) InjectAll(faults []Fault) {
+	const skippedFaultTime, skippedFaultSteps = 3 * time.Second, 3
 	for _, f := range faults {
 		n.faultNumber++
 		part := fmt.Sprint("fault:", n.faultNumber)
 		if n.Ctx.Err() == nil && n.includes(part) {
-			// Each fault has its own generator, so it draws the same numbers if shrinking removes an earlier fault.
+			// Each fault has its own generator, so it draws the same numbers if an earlier fault is left out.
 			n.rand = cluster.PartStream(n.Seed, part)
 			n.inject(f)
 		} else {
 			// The workloads run in place of the skipped fault, because a bug that needs no fault still needs time.
 			n.setLoad(usualLoad)
-			n.Sleep(3*time.Second + n.World.TimeForSteps(3))
+			n.Sleep(skippedFaultTime + n.World.TimeForSteps(skippedFaultSteps))
 		}
 	}
 	n.setLoad(usualLoad)
@@ -63,7 +64,8 @@ func (n *Nemesis) InjectRounds(faults []Fault, duration time.Duration, everyFaul
 	}
 	injected := 0
 	for round := 0; ; round++ {
-		n.longHolds = round > 0 && duration > longRun
+		// A long hold takes much time, so only a long run has any, and only once it has injected every fault.
+		n.allowsLongHolds = round > 0 && duration > longRun
 		shuffled := n.rand.Perm(len(faults))
 		for _, k := range shuffled {
 			isDone := injected >= atLeast && n.Now() > duration
@@ -85,7 +87,7 @@ func (n *Nemesis) inject(f Fault) {
 	}
 	victim := order[0]
 	name := fmt.Sprintf(f.Name, history.NodeName(victim))
-	n.affected = nil // A further fault may have struck during the last recovery.
+	n.affected = nil // Forget any node that strikeWithin has hit during the last recovery.
 	begin := n.Now()
 	n.note(victim, "begin of: "+name)
 	if n.IsVirtual() {
@@ -108,8 +110,9 @@ func (n *Nemesis) drawOrder(t target) (order []int, ok bool) {
 	}
 	leader := n.leader()
 	victim, others := order[0], order[1:]
+	wantsLeader := t == leaderNode || (t == anyNode && prefersLeader)
 	switch {
-	case t == leaderNode, t == anyNode && prefersLeader:
+	case wantsLeader:
 		moveToFront(order, leader)
 	case t == followerNode && victim == leader:
 		moveToFront(order, others[0])
@@ -123,9 +126,11 @@ func moveToFront(order []int, node int) {
 	order[0], order[k] = order[k], order[0]
 }
 
-// finishFault holds a fault that has been injected, heals it, and usually lets the cluster recover.
+// finishFault holds a fault that has been injected, heals it, and often lets the cluster recover. During the hold and
+// the recovery, strikeWithin may add a brief further fault (see moments.go).
 func (n *Nemesis) finishFault(name string, order []int, begin time.Duration) {
 	victim := order[0]
+	// Some faults end just before or after one of the victim's timeouts. Only virtual time is exact enough for that.
 	endsNearTimeout := n.IsVirtual() && n.oneIn(5)
 	if endsNearTimeout {
 		n.Sleep(n.nearATimeout(victim))
@@ -137,12 +142,13 @@ func (n *Nemesis) finishFault(name string, order []int, begin time.Duration) {
 	n.note(victim, "end of: "+name)
 	n.addToReport(name, begin)
 
-	// Often the next fault hits a cluster that is still recovering. But a fault that ended near a timeout has not waited
-	// for a write, so the next fault could hide a stall.
+	// Half of the time, the next fault hits a cluster that is still recovering. That is not allowed after a fault that
+	// ended near a timeout: the nemesis has not waited for a write then, so the next fault could hide a stall.
 	skipsRecovery := !endsNearTimeout && n.oneIn(2)
 	if skipsRecovery {
 		return
 	}
+	// Only the virtual backend varies the load. There, most recoveries must succeed without any.
 	keepsLoad := !n.IsVirtual() || n.oneIn(4)
 	if keepsLoad {
 		n.holdWith(n.strikeWithin)
@@ -154,8 +160,9 @@ func (n *Nemesis) finishFault(name string, order []int, begin time.Duration) {
 // recoverWithoutLoad requires every node to catch up without the help of further writes. The cluster must then accept
 // writes again.
 func (n *Nemesis) recoverWithoutLoad() {
+	const marginSteps = 2 // A world with slow links or disks gets a little longer to reconnect.
 	n.setLoad(noLoad)
-	n.strikeWithin(reconnectTime + n.World.TimeForSteps(2))
+	n.strikeWithin(reconnectTime + n.World.TimeForSteps(marginSteps))
 	n.Await("all nodes catch up while no client writes", n.haveAllCaughtUp)
 	n.setLoad(usualLoad)
 	n.awaitWriteAfter(n.Now())
@@ -174,33 +181,4 @@ func (n *Nemesis) haveAllCaughtUp() bool {
 		lowestApplied = min(lowestApplied, st.AppliedIndex)
 	}
 	return lowestApplied >= highestCommitted
-}
-
-// hold keeps the current faults for about a second. It also waits until a healthy majority, if there is one, commits a
-// write, so that the next change cannot hide a stall.
-func (n *Nemesis) hold() { n.holdWith(n.Sleep) }
-
-// holdWith is like hold, but calls wait to let the time pass.
-func (n *Nemesis) holdWith(wait func(time.Duration)) {
-	const settleTime = 200 * time.Millisecond // An earlier write may have passed before the faults took effect.
-	begin := n.Now()
-	wait(500*time.Millisecond + n.upTo(time.Second))
-	if n.longHolds && n.oneIn(25) {
-		n.Sleep(workload.WatchBound + time.Second) // A stale watch or status becomes a violation only this late.
-	}
-	n.awaitWriteAfter(begin + settleTime)
-	if n.IsEnding() {
-		<-n.Ctx.Done() // After a violation, the faults stay as they are until the run ends.
-	}
-}
-
-// awaitWriteAfter waits until the cluster has committed a write that began after the given time. It returns at once if
-// there is no healthy majority, or no load. If no write commits, the checker of progress ends the run, and so this wait.
-func (n *Nemesis) awaitWriteAfter(at time.Duration) {
-	for n.hasHealthyMajority() && n.load != noLoad {
-		if n.CommittedSince(at) || n.Ctx.Err() != nil {
-			return
-		}
-		n.Sleep(10 * time.Millisecond)
-	}
 }

@@ -27,18 +27,20 @@ func (l load) String() string {
 	return [...]string{usualLoad: "usual", noLoad: "none", saturatingLoad: "saturating"}[l]
 }
 
-// drawLoad draws the load for a fault.
+// drawLoad draws the load for a fault. A load that is listed several times is more likely.
 func (n *Nemesis) drawLoad() load {
 	drawn := cluster.OneOf(n.rand, noLoad, saturatingLoad, saturatingLoad, usualLoad, usualLoad, usualLoad)
-	// To saturate a faster leader, the suite would have to simulate thousands of writes per second.
-	isCheapToSaturate := n.commitTime() >= 4*time.Millisecond
+	// To saturate a leader that commits faster, the suite would have to simulate thousands of writes per second.
+	const shortestCommitTime = 4 * time.Millisecond
+	isCheapToSaturate := n.commitTime() >= shortestCommitTime
 	if drawn == saturatingLoad && !isCheapToSaturate {
 		return usualLoad
 	}
 	return drawn
 }
 
-// setLoad changes the load. A fault that measures or counts requests calls it to replace the drawn load by usualLoad.
+// setLoad stops the current load, and starts another. A drill that measures or counts requests calls it to replace the
+// drawn load by usualLoad.
 func (n *Nemesis) setLoad(l load) {
 	if l == n.load {
 		return
@@ -48,7 +50,8 @@ func (n *Nemesis) setLoad(l load) {
 		n.stopSaturating()
 	}
 	n.load = l
-	n.SetSilent(l == noLoad)
+	pausesWorkloads := l == noLoad
+	n.SetSilent(pausesWorkloads)
 	if l == saturatingLoad {
 		n.saturate()
 	}
@@ -58,6 +61,7 @@ func (n *Nemesis) setLoad(l load) {
 // response, so the writers build up no backlog.
 func (n *Nemesis) saturate() {
 	const writers = 3
+	longestPause := n.commitTime() / 4
 	ctx, stop := context.WithCancel(n.Ctx)
 	n.stopSaturating = stop
 	for k := range writers {
@@ -65,9 +69,9 @@ func (n *Nemesis) saturate() {
 		path := fmt.Sprint("/v1/kv/busy/", k)
 		go func() {
 			for ctx.Err() == nil {
-				// Without a random pause, the writers would fall into step, and leave the leader idle between batches.
-				n.Sleep(rand.N(n.commitTime() / 4))
-				c.Node = n.LastLeader()
+				// Without a random pause, the writers would synchronize, and leave the leader idle between batches.
+				n.Sleep(rand.N(longestPause))
+				c.Node = n.LastLeader() // The writer follows the leadership.
 				c.Send(http.MethodPut, path, "")
 			}
 		}()

@@ -22,13 +22,13 @@ import (
 //
 // A client takes a lock, and an operator deletes the lock's key.
 //
-// The drill expects the lease to end with ErrLeaseLost. The holder must thus learn of the loss from its next renewal,
-// and not wait until the TTL is over.
+// The drill expects the lease to end with ErrLeaseLost. That cause shows that the holder has learned of the loss from a
+// renewal, instead of waiting until the TTL was over.
 func deleteHeldLock(n *Nemesis, order []int) {
 	const key = "deleted"
 	node := order[0]
 	n.awaitFreshConnections()
-	c := n.NewClient(node, &run.Link{NoHandicaps: true})
+	c := n.newGoClient(node)
 	defer c.Close()
 	lease := n.takeFreeLock(c, key, client.LockOptions{})
 	if lease == nil {
@@ -41,8 +41,9 @@ func deleteHeldLock(n *Nemesis, order []int) {
 		return // The key may still exist, so the lease need not end.
 	}
 
-	if !workload.AwaitLeaseEnd(n.Env, lease, deleted.Op) {
-		return
+	hasEnded := workload.AwaitLeaseEnd(n.Env, lease, deleted.Op)
+	if !hasEnded {
+		return // AwaitLeaseEnd has reported the violation, or the run is over.
 	}
 	workload.CheckLeaseEnd(n.Env, c, lease, client.ErrLeaseLost, deleted.Op)
 }
@@ -51,14 +52,19 @@ func deleteHeldLock(n *Nemesis, order []int) {
 //
 // A client takes a lock, and an operator then revokes the client's permission to write.
 //
-// The drill expects the lease to expire in time, with a cause that is both ErrLeaseExpired and ErrRejected.
+// The drill expects the lease to end a little before its TTL is over, so that the holder has time to stop. The cause
+// must be both ErrLeaseExpired and ErrRejected.
 func denyRenewals(n *Nemesis, order []int) {
 	const leaseTTL = 3 * time.Second
 	node := order[0]
 	n.awaitFreshConnections() // The pause also lets the nodes notice that an earlier drill has restored the token.
-	c := n.NewClientAt(n.Backend.Addr(node), &run.Link{})
+	// The other drills' Go clients use the operator's token. With NoHandicaps unset, this client uses the application's
+	// token, whose permissions the drill can revoke.
+	c := n.NewClientAt(n.Backend.Addr(node), &run.Link{NoHandicaps: false})
 	defer c.Close()
-	lease := n.takeFreeLock(c, "denied/"+n.Now().String(), client.LockOptions{TTL: leaseTTL})
+	// The holder cannot release this lock, so the key can outlive the drill. The time gives each drill a free key.
+	key := "denied/" + n.Now().String()
+	lease := n.takeFreeLock(c, key, client.LockOptions{TTL: leaseTTL})
 	if lease == nil {
 		return
 	}
@@ -68,8 +74,9 @@ func denyRenewals(n *Nemesis, order []int) {
 	defer n.Backend.Credentials().PermitApp(cluster.Everything)
 	denied := n.Event("operator", "the holder's token may only read")
 
-	if !workload.AwaitLeaseEnd(n.Env, lease, denied) {
-		return
+	hasEnded := workload.AwaitLeaseEnd(n.Env, lease, denied)
+	if !hasEnded {
+		return // AwaitLeaseEnd has reported the violation, or the run is over.
 	}
 	workload.CheckMargin(n.Env, lease, leaseTTL, acquired)
 	workload.CheckLeaseEnd(n.Env, c, lease, client.ErrLeaseExpired, denied)
@@ -81,6 +88,9 @@ func denyRenewals(n *Nemesis, order []int) {
 	}
 }
 
+// shortestWait is the smallest MaxWait that limits a Lock call. A MaxWait of zero sets no limit.
+const shortestWait = time.Nanosecond
+
 // abandonQueue checks the guarantee "fairness": a waiter that has given up delays nobody.
 //
 // Three waiters ask for a held lock, and give up. The holder then releases the lock.
@@ -90,14 +100,12 @@ func abandonQueue(n *Nemesis, order []int) {
 	const (
 		key  = "abandoned"
 		path = "/v1/kv/" + key
-		// shortestWait is the smallest MaxWait that sets a limit. A MaxWait of zero sets none.
-		shortestWait = time.Nanosecond
 	)
 	node := order[0]
 	n.awaitFreshConnections()
 	holder := n.NewHTTPClient(history.Fairness, "holder", node, run.NodeTimeout)
 	taken := holder.Send(http.MethodPut, path, "") // A lock is held for as long as its key exists.
-	c := n.NewClient(node, &run.Link{NoHandicaps: true})
+	c := n.newGoClient(node)
 	defer c.Close()
 	if taken.Outcome != history.Succeeded {
 		return // The lock may be free, so nobody would have to wait.
@@ -116,13 +124,13 @@ func abandonQueue(n *Nemesis, order []int) {
 	}
 
 	lease, err := c.Lock(n.Ctx, key, client.LockOptions{MaxWait: shortestWait})
-	if err == nil {
+	switch {
+	case err == nil:
 		_ = lease.Release() // If the release fails, the key expires.
-	} else if n.isTolerated(err) {
-		return
-	}
-	n.Checked(history.Fairness, 1)
-	if err != nil {
+		n.Checked(history.Fairness, 1)
+	case n.isTolerated(err): // The failure says nothing about the queue.
+	default:
+		n.Checked(history.Fairness, 1)
 		summary := "a free lock was refused, although all earlier waiters had given up"
 		refused := n.Event("next waiter", "lock → %v", err)
 		n.Violate(verdict.NoProgress, history.Fairness, summary, gaveUp, released.Op, refused)
@@ -150,10 +158,15 @@ func (n *Nemesis) isTolerated(err error) bool {
 	if !ok {
 		return false
 	}
-	// A write carries a position: an index that was committed before the write's first attempt. A cluster that
-	// remembers only a few writes may have forgotten writes that followed this index. It must then reject
-	// the write, which it could not recognize as a retry.
-	isStale := failure.Code == "stale_position" && n.World.IdempotencyWindow != 0
-	isFull := failure.Code == "quota_exceeded" && n.World.Quota != 0
-	return isStale || isFull
+	// To recognize a retry, the cluster must remember all writes since the retried write's position, which is an index
+	// from before its first attempt. A cluster that remembers only a few writes may therefore reject any write.
+	remembersFewWrites := n.World.IdempotencyWindow != 0
+	hasQuota := n.World.Quota != 0
+	switch failure.Code {
+	case "stale_position":
+		return remembersFewWrites
+	case "quota_exceeded":
+		return hasQuota
+	}
+	return false
 }

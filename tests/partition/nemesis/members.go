@@ -2,8 +2,8 @@ package nemesis
 
 // This file removes members from the cluster, and lets them rejoin.
 //
-// A node that has been removed runs in the state "unreliable" until it is a voter again. That state keeps the checkers
-// from counting the node towards a healthy majority.
+// A node that may have been removed is marked as unreliable until it is a voter again. That keeps the checkers from
+// counting the node towards a healthy majority. If a node is down, the state runningButUnreliable restarts it.
 
 import (
 	"net/http"
@@ -22,7 +22,7 @@ func replaceMember(n *Nemesis, order []int) {
 	victim, others := order[0], order[1:]
 	name := history.NodeName(victim)
 
-	// As the manual warns, a node that is removed before it has caught up since its restart would rejoin.
+	// The victim may have restarted recently. If it were removed before it has caught up, it would rejoin by itself.
 	committed := n.status(n.leader()).CommitIndex
 	n.Await(name+" catches up", func() bool {
 		st := n.status(victim)
@@ -32,15 +32,16 @@ func replaceMember(n *Nemesis, order []int) {
 	// The first attempt at the removal may be lost with the leader, so remove repeats it.
 	via := others[0]
 	n.removeWhileIsolatingLeader(victim, via)
-	if !n.remove(victim, others) {
+	wasRemoved := n.remove(victim, others)
+	if !wasRemoved {
 		return
 	}
 
 	// The victim loses its data, and restarts in a partition.
-	n.set(victim, nodeState{unreliable: true, down: true})
+	n.set(victim, downAndUnreliable)
 	n.Backend.Wipe(victim)
 	n.partition(isolate, order)
-	n.set(victim, nodeState{unreliable: true})
+	n.set(victim, runningButUnreliable)
 	n.hold()
 
 	// As soon as the victim has joined, the leader is isolated again.
@@ -61,12 +62,14 @@ func (n *Nemesis) removeWhileIsolatingLeader(victim, via int) {
 	// The request uses the victim's ID, because the partition may delay it until the victim has rejoined. A request by
 	// name would then remove the new member.
 	id := url.PathEscape(n.status(victim).ID)
-	n.set(victim, nodeState{unreliable: true})
+	n.set(victim, runningButUnreliable)
 	go func() {
 		defer close(returned)
 		operator.Send(http.MethodDelete, "/v1/members/"+id, "")
 	}()
-	delay := n.upTo(3*time.Millisecond + 2*n.World.Delay)
+	// The isolation begins within about a round trip, so it can hit the removal before or after its replication.
+	roundTrip := 2 * n.World.Delay
+	delay := n.upTo(roundTrip + 3*time.Millisecond)
 	n.isolateAndHeal(leader, delay)
 	<-returned
 }
@@ -99,19 +102,20 @@ func (n *Nemesis) remove(victim int, others []int) bool {
 
 // rejoin restarts a node that was removed, which makes it a member again.
 func (n *Nemesis) rejoin(node int) {
-	n.set(node, nodeState{unreliable: true, down: true})
-	n.set(node, nodeState{unreliable: true})
+	n.set(node, downAndUnreliable)
+	n.set(node, runningButUnreliable)
 	n.awaitRecovery()
 }
 
 // wipeAndRejoin replaces a member by an empty node of the same name, and waits until the new node is a voter.
 func (n *Nemesis) wipeAndRejoin(node int, others []int) {
 	n.set(node, nodeState{down: true})
-	if !n.remove(node, others) {
+	wasRemoved := n.remove(node, others)
+	if !wasRemoved {
 		return
 	}
 	n.Backend.Wipe(node)
-	n.set(node, nodeState{unreliable: true})
+	n.set(node, runningButUnreliable)
 	n.Await(history.NodeName(node)+" rejoins as a voter", func() bool {
 		st := n.status(node)
 		return st.Ready && slices.Contains(voterIDs(st), st.ID)

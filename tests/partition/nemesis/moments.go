@@ -13,7 +13,8 @@ import (
 	"dbdb/tests/partition/history"
 )
 
-// moment is the instant at which a node has followed a rule of Raft that begins one of the activities.
+// moment is the instant at which a node begins a delicate activity. The node's Raft core names each rule that it follows,
+// and the rule tells the nemesis which activity begins.
 type moment struct {
 	node int
 	rule raft.Rule
@@ -35,7 +36,8 @@ func (n *Nemesis) observeRules() {
 	}
 }
 
-// onRule runs on a node's own goroutine whenever the node follows a rule, so it must never block.
+// onRule records the time of the latest election and snapshot, and offers the node's moment to strikeWithin. It runs on
+// the node's own goroutine whenever the node follows a rule, so it must never block.
 func (n *Nemesis) onRule(node int, rule raft.Rule) {
 	switch rule {
 	case raft.RuleSnapshotSent:
@@ -54,16 +56,19 @@ func (n *Nemesis) onRule(node int, rule raft.Rule) {
 
 // strikeWithin waits for the duration, and watches for a random choice of activities. If a healthy node begins one of
 // them, strikeWithin hits that node with a brief fault, and returns once that fault is over. Real processes report no
-// moments, so there it only waits.
+// moments, so with that backend it only waits.
 func (n *Nemesis) strikeWithin(d time.Duration) {
 	var watched []raft.Rule
 	ignoresSnapshots := n.oneIn(4) // Snapshots are rare, so the nemesis seldom ignores them.
 	if !ignoresSnapshots {
 		watched = append(watched, raft.RuleSnapshotChunk)
 	}
-	if n.oneIn(3) {
-		watched = append(watched, cluster.OneOf(n.rand, raft.RuleNewLeader, raft.RuleCampaign, raft.RuleWonElection))
+	watchesElections := n.oneIn(3)
+	if watchesElections {
+		stage := cluster.OneOf(n.rand, raft.RuleNewLeader, raft.RuleCampaign, raft.RuleWonElection)
+		watched = append(watched, stage)
 	}
+
 	timeout := time.After(d)
 	for {
 		select {
@@ -80,13 +85,18 @@ func (n *Nemesis) strikeWithin(d time.Duration) {
 	}
 }
 
-// strike restarts or isolates a node, up to four round trips after its moment. All other faults stay as they are.
+// strike restarts or isolates a node, a few round trips after its moment. All other faults stay as they are.
 func (n *Nemesis) strike(m moment) {
-	const restart, isolation = "restart", "isolation"
-	n.Sleep(n.upTo(4 * cluster.LongestRoundTrip(n.World.Delay)))
+	const (
+		restart, isolation = "restart", "isolation"
+		mostRoundTrips     = 4
+	)
+	n.Sleep(n.upTo(mostRoundTrips * cluster.LongestRoundTrip(n.World.Delay)))
 	begin := n.Now()
-	duration := cluster.OneOf(n.rand, time.Millisecond, n.upTo(100*time.Millisecond), n.nearATimeout(m.node))
-	fault := cluster.OneOf(n.rand, restart, restart, isolation)
+	short := n.upTo(100 * time.Millisecond)
+	nearTimeout := n.nearATimeout(m.node)
+	duration := cluster.OneOf(n.rand, time.Millisecond, short, nearTimeout)
+	fault := cluster.OneOf(n.rand, restart, restart, isolation) // A restart is twice as likely.
 	name := fmt.Sprintf("%s of %s while it %s", fault, history.NodeName(m.node), activities[m.rule])
 
 	// The strike may interrupt a recovery, so the checkers' time limits restart when it begins and when it ends.
@@ -133,5 +143,7 @@ func (n *Nemesis) nearATimeout(node int) time.Duration {
 		2000*ms,         // the timeout of a dial, a leadership transfer, a hung disk, or a request without a leader
 		5000*ms,         // the timeout of a write, a vote, or a stalled commit
 	)
-	return timeout*85/100 + n.upTo(timeout*30/100)
+	const spreadPercent = 15
+	shortest := timeout * (100 - spreadPercent) / 100
+	return shortest + n.upTo(timeout*2*spreadPercent/100)
 }

@@ -17,7 +17,8 @@ import (
 // Nemesis injects faults into one run, and tells the checkers when a healthy, connected majority exists. A single
 // goroutine injects all faults, so most fields need no mutex.
 type Nemesis struct {
-	*run.Run
+	*run.Run // has the clock, the configuration, the backend and the record of violations
+
 	includes func(part string) bool // reports whether to inject a fault or a step of a storm
 	rand     *rand.Rand             // the source of the nemesis's choices
 	operator *run.HTTPClient        // asks for the nodes' status, and transfers the leadership
@@ -27,13 +28,13 @@ type Nemesis struct {
 	states   []nodeState // indexed by node
 	affected []int       // the nodes that the report will list for the current fault
 
-	faultNumber int  // the current fault of a seed, counted from 1; the storm during the bootstrap is 0
-	longHolds   bool // whether a fault is sometimes held for much longer than usual
+	faultNumber     int  // the current fault of a seed, counted from 1; the storm during the bootstrap is 0
+	allowsLongHolds bool // whether a fault may be held for much longer than usual
 
 	load           load
 	stopSaturating context.CancelFunc // ends the writers of a saturatingLoad
 
-	// The nodes' goroutines report their activity through these fields, but only on the virtual backend.
+	// On the virtual backend, the nodes' goroutines report their activity through these fields (see moments.go).
 	moments      chan moment
 	lastElection atomic.Int64 // when a node last became a candidate, as a time.Duration
 	lastSnapshot atomic.Int64 // when a leader last began to send a snapshot, as a time.Duration
@@ -58,7 +59,8 @@ func New(r *run.Run, includes func(part string) bool) *Nemesis {
 // firstNode is the node that the logs and the report call node1.
 const firstNode = 0
 
-// StartCluster starts the nodes, and reports whether all have become voters.
+// StartCluster starts the nodes, and reports whether all have become voters. It also runs the checks that need a new
+// cluster: which node has created it, and whether the first TTL raises an old version.
 func (n *Nemesis) StartCluster() bool {
 	if n.IsVirtual() {
 		n.observeRules()
@@ -76,7 +78,7 @@ func (n *Nemesis) StartCluster() bool {
 		n.checkFounder()
 	}
 	if startsAtOldVersion(n.World) {
-		n.useFirstTTL()
+		n.checkFirstTTL()
 	}
 	return true
 }
@@ -84,12 +86,14 @@ func (n *Nemesis) StartCluster() bool {
 // disturbBootstrap injects a storm of random faults, at some point while the nodes are forming their cluster.
 func (n *Nemesis) disturbBootstrap() {
 	const name = "storm during the bootstrap"
+	// A rough estimate will do, because it only spreads the storm's start over the bootstrap.
 	bootstrapTime := 100*time.Millisecond + 20*(n.World.Delay+n.World.Fsync)
 	n.Sleep(n.upTo(bootstrapTime))
 	n.noteForCluster("begin of: " + name)
 	n.storm(noNode)
 	n.heal()
-	n.addToReport(name, 0)
+	const startOfRun = 0
+	n.addToReport(name, startOfRun)
 }
 
 // --- Random choices ---
@@ -121,7 +125,7 @@ func (n *Nemesis) markAffected(node int) {
 	}
 }
 
-// addToReport records a fault that has just ended.
+// addToReport records a fault that has just ended, with the nodes that it has affected. It then forgets these nodes.
 func (n *Nemesis) addToReport(name string, begin time.Duration) {
 	n.AddFault(name, n.affected, begin)
 	n.affected = nil

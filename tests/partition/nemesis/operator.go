@@ -8,15 +8,17 @@ import (
 	"slices"
 	"time"
 
+	"dbdb/httpapi/client"
 	"dbdb/kvstore/api"
 	"dbdb/tests/partition/cluster"
 	"dbdb/tests/partition/history"
+	"dbdb/tests/partition/run"
 )
 
 const (
 	// operatorTimeout is short, so that a paused or isolated node does not hold up the nemesis for long.
 	operatorTimeout = 2 * time.Second
-	// noGuarantee tells NewHTTPClient that an unexpected status is no violation.
+	// An HTTP client reports an unexpected status as a violation of its guarantee. With noGuarantee, it reports nothing.
 	noGuarantee = ""
 )
 
@@ -53,19 +55,10 @@ func (n *Nemesis) transferLeadership(via, successor int) {
 	n.operator.Send(http.MethodPost, "/v1/leader/transfer?to="+history.NodeName(successor), "")
 }
 
-// awaitRecovery waits until every node is ready, and lists all nodes as voters. If that takes too long, it reports a
-// violation and returns false.
-func (n *Nemesis) awaitRecovery() bool {
-	return n.Await("all nodes are ready voters", func() bool {
-		for node := range n.Size {
-			st := n.status(node)
-			listsAllAsVoters := len(st.Members) == n.Size && len(voterIDs(st)) == n.Size
-			if !st.Ready || !listsAllAsVoters {
-				return false
-			}
-		}
-		return true
-	})
+// newGoClient returns a Go client that tries the given node first. The client has none of the handicaps that a world may
+// give the workloads' clients: it knows all nodes, retries for the usual time, and has a token that no fault revokes.
+func (n *Nemesis) newGoClient(first int) *client.Client {
+	return n.NewClient(first, &run.Link{NoHandicaps: true})
 }
 
 // voterIDs returns the sorted IDs of the voters that a status lists.

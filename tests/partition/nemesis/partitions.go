@@ -9,8 +9,8 @@ import (
 	"dbdb/tests/simnet"
 )
 
-// pattern adds faults to links that have none. It gets all nodes in random order. The first node is the victim, around
-// which the pattern is arranged.
+// pattern adds faults to the links l, which start out healthy. It gets all nodes in random order. The first node is the
+// victim, around which the pattern is arranged. A pattern draws its random choices from r.
 type pattern func(l cluster.Links, order []int, r *rand.Rand)
 
 // partitions names the patterns that are faults of their own. In a name, %s stands for the victim.
@@ -33,6 +33,11 @@ var partitions = []struct {
 func (n *Nemesis) partitionAtRandom(order []int) {
 	drawn := cluster.OneOf(n.rand, partitions...)
 	n.partition(drawn.cut, order)
+}
+
+// separating returns the pattern that cuts the links between a node and the given peers, in both directions.
+func separating(node int, peers ...int) pattern {
+	return func(l cluster.Links, _ []int, _ *rand.Rand) { l.Separate([]int{node}, peers) }
 }
 
 func isolate(l cluster.Links, order []int, _ *rand.Rand) {
@@ -72,13 +77,16 @@ func formRing(l cluster.Links, order []int, _ *rand.Rand) {
 	}
 }
 
+// cutAtRandom cuts random links, each in one direction.
 func cutAtRandom(l cluster.Links, order []int, r *rand.Rand) {
 	const lossPercent = 100
 	addLoss(l, order, lossPercent, r)
 }
 
+// loseAtRandom makes random links lose some of their packets.
 func loseAtRandom(l cluster.Links, order []int, r *rand.Rand) {
-	lossPercent := 2 + r.IntN(20)
+	const lowestPercent, highestPercent = 2, 21
+	lossPercent := lowestPercent + r.IntN(highestPercent-lowestPercent+1)
 	addLoss(l, order, lossPercent, r)
 }
 
@@ -88,7 +96,8 @@ func addLoss(l cluster.Links, order []int, percent int, r *rand.Rand) {
 	l[victim][peer].Loss = percent
 	for from := range l {
 		for to := range l {
-			if from != to && r.IntN(3) == 0 {
+			isChosen := from != to && r.IntN(3) == 0
+			if isChosen {
 				l[from][to].Loss = percent
 			}
 		}

@@ -36,12 +36,13 @@ func TestPatternsCutTheLinksThatTheirNamesPromise(t *testing.T) {
 		cut := patterns[test.fault]
 		links := cluster.NewLinks(len(order))
 
-		cut(links, order, nil)
+		cut(links, order, nil) // These patterns need no random generator.
 
 		assert.Equal(t, test.want, unheardNodes(links), test.fault)
 	}
 }
 
+// unheardNodes lists, for each node, the senders whose packets to that node the links lose.
 func unheardNodes(links cluster.Links) unheard {
 	result := unheard{}
 	for from := range links {

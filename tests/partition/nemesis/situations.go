@@ -44,7 +44,7 @@ func transferToPausedNode(n *Nemesis, order []int) {
 func killLeaderOnSlowLinks(n *Nemesis, order []int) {
 	const oneWayDelay = 200 * time.Millisecond
 	leader := order[0]
-	slowWorld := n.World
+	slowWorld := n.World // This copy of the run's configuration only serves to compute the longer time limits.
 	slowWorld.Slow = true
 	slowWorld.Delay = max(slowWorld.Delay, oneWayDelay)
 	restoreBound := n.AllowSlowWorld(slowWorld)

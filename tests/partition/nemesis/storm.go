@@ -18,7 +18,7 @@ import (
 // storm is a storm in progress.
 type storm struct {
 	*Nemesis
-	removable int // the member that the operator keeps removing, or noNode
+	removable int // the member that the storm may remove from the cluster, or noNode
 }
 
 // noNode tells a storm to remove no member.
@@ -33,21 +33,23 @@ func stormWithoutRemovals(n *Nemesis, _ []int) { n.storm(noNode) }
 // it restarts, and must be a voter again in the end.
 func stormWithRemovals(n *Nemesis, order []int) {
 	victim, others := order[0], order[1:]
-	n.set(victim, nodeState{unreliable: true})
+	n.set(victim, runningButUnreliable)
 	n.storm(victim)
 	n.healLinks()
 	n.setAll(others, healthy)
 
 	// The victim stays down until no removal is in flight, so that it rejoins for good.
-	n.set(victim, nodeState{unreliable: true, down: true})
-	n.Sleep(run.NodeTimeout + 3*time.Second)
-	n.set(victim, nodeState{unreliable: true})
+	n.set(victim, downAndUnreliable)
+	const margin = 3 * time.Second
+	n.Sleep(run.NodeTimeout + margin)
+	n.set(victim, runningButUnreliable)
 	n.awaitRecovery()
 }
 
 // storm takes a random number of random steps. It leaves the last faults in place.
 func (n *Nemesis) storm(removable int) {
-	s := storm{n, removable}
+	const fewestSteps, mostSteps = 5, 24
+	s := storm{Nemesis: n, removable: removable}
 	// A step that is listed several times is drawn more often.
 	steps := []stormStep{
 		storm.cutLinks, storm.cutLinks,
@@ -58,26 +60,35 @@ func (n *Nemesis) storm(removable int) {
 	if removable != noNode {
 		steps = append(steps, storm.removeMember, storm.removeMember, storm.restartMember)
 	}
-	stepCount := 5 + n.rand.IntN(20)
+	stepCount := fewestSteps + n.rand.IntN(mostSteps-fewestSteps+1)
 	for k := range stepCount {
-		// Each step has its own generator, so it draws the same numbers if shrinking removes an earlier step.
+		// Shrinking can leave a step out by this name. Each step has its own generator, so the others stay the same.
 		part := fmt.Sprintf("step:%d.%d", n.faultNumber, k+1)
 		n.rand = cluster.PartStream(n.Seed, part)
-		pause := time.Millisecond << n.rand.IntN(12) // The pause is between 1 ms and about 2 s.
-		order := n.rand.Perm(n.Size)
-		if n.oneIn(2) {
-			moveToFront(order, n.LastLeader())
-		}
-		victim := order[0]
-		if n.oneIn(16) {
-			pause = n.nearATimeout(victim)
-		}
+		order, pause := s.drawOrderAndPause()
 		if n.Ctx.Err() == nil && n.includes(part) {
 			step := cluster.OneOf(n.rand, steps...)
 			step(s, order)
 		}
 		n.Sleep(pause)
 	}
+}
+
+// drawOrderAndPause draws the order of the nodes for a step, and the pause that follows the step.
+func (s storm) drawOrderAndPause() (order []int, pause time.Duration) {
+	const mostDoublings = 11 // The pause is between 1 ms and about 2 s.
+	pause = time.Millisecond << s.rand.IntN(mostDoublings+1)
+	order = s.rand.Perm(s.Size)
+	targetsLeader := s.oneIn(2)
+	if targetsLeader {
+		moveToFront(order, s.LastLeader())
+	}
+	endsNearTimeout := s.oneIn(16)
+	if endsNearTimeout {
+		victim := order[0]
+		pause = s.nearATimeout(victim)
+	}
+	return order, pause
 }
 
 // --- The steps ---
@@ -115,11 +126,11 @@ func (s storm) failDisk(order []int) {
 		return
 	}
 	op := cluster.OneOf(s.rand, simdisk.OpWrite, simdisk.OpAllocate, simdisk.OpSync)
-	s.change(victim, nodeState{unreliable: true})
-	successesFirst := s.rand.IntN(3)
+	s.change(victim, runningButUnreliable)
+	successesFirst := s.rand.IntN(3) // Up to two such operations still succeed.
 	s.Virtual.Nodes[victim].Disk.FailLater(op, successesFirst, cluster.ErrInjected)
 	s.note(victim, "the disk will fail an operation: "+op.String())
-	s.Sleep(200 * time.Millisecond)
+	s.Sleep(200 * time.Millisecond) // The victim probably meets the failure meanwhile.
 	s.change(victim, nodeState{down: true})
 }
 

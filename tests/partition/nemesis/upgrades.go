@@ -23,12 +23,13 @@ const upgradePath = "/v1/kv/first"
 // startsAtOldVersion reports whether a cluster begins with an upgrade still ahead. Zero stands for the newest version.
 func startsAtOldVersion(w cluster.World) bool { return w.ClusterVersion != 0 }
 
-// useFirstTTL checks that the first key with a TTL raises an old cluster's version. It runs before the workloads start.
+// checkFirstTTL checks that the first key with a TTL raises an old cluster's version. It runs before the workloads
+// start.
 //
 // It writes such a key at the leader, and renews the key at a distant follower.
 //
 // It expects the follower not to deny that the key exists, and the leader to report a version that has TTLs.
-func (n *Nemesis) useFirstTTL() {
+func (n *Nemesis) checkFirstTTL() {
 	n.awaitFreshConnections()
 	follower := (n.leader() + 1) % n.Size
 	n.withDistantFollower(follower, func(atLeader, atFollower *run.HTTPClient) {
@@ -74,11 +75,13 @@ func finalizeUpgrade(n *Nemesis, order []int) {
 	})
 }
 
-// withDistantFollower delays a follower's links while it calls use, so that the follower lags behind the leader.
-func (n *Nemesis) withDistantFollower(follower int, use func(atLeader, atFollower *run.HTTPClient)) {
+// withDistantFollower calls check with a client of the leader, and a client of the follower. Meanwhile it delays the
+// follower's links, so that the follower lags behind the leader.
+func (n *Nemesis) withDistantFollower(follower int, check func(atLeader, atFollower *run.HTTPClient)) {
 	atLeader := n.NewHTTPClient(history.Upgrades, "application", n.leader(), run.NodeTimeout)
 	atFollower := n.NewHTTPClient(history.Upgrades, "application", follower, run.NodeTimeout)
-	undo := n.slowDown(follower, simnet.Link{Delay: 100 * time.Millisecond})
+	const oneWayDelay = 100 * time.Millisecond
+	undo := n.slowDown(follower, simnet.Link{Delay: oneWayDelay})
 	defer undo()
-	use(atLeader, atFollower)
+	check(atLeader, atFollower)
 }
