@@ -16,7 +16,8 @@ const (
 	ms = time.Millisecond
 	// testBound is the bound of every sample in these tests.
 	testBound = 100 * ms
-	// These are durations of requests.
+
+	// These are durations of requests. Only the last exceeds the bound by enough to count as a stall.
 	quick       = 1 * ms
 	overdue     = 2 * testBound
 	veryOverdue = 5 * testBound
@@ -43,9 +44,9 @@ func TestBoundFollowsTheSpeeds(t *testing.T) {
 		work  work
 		ideal time.Duration
 	}{
-		{"write at the leader", m.smallWrite(leader), clientRoundTrip + roundTrip + fsync},
-		{"write at a follower", m.smallWrite(follower), clientRoundTrip + 2*roundTrip + fsync},
-		{"read at the leader", m.read(leader), clientRoundTrip + roundTrip},
+		{"write at the leader", m.smallWriteWork(leader), clientRoundTrip + roundTrip + fsync},
+		{"write at a follower", m.smallWriteWork(follower), clientRoundTrip + 2*roundTrip + fsync},
+		{"read at the leader", m.readWork(leader), clientRoundTrip + roundTrip},
 	}
 	for _, test := range tests {
 		assert.Equal(t, 2*test.ideal+boundSlack, m.bound(test.work), test.name)

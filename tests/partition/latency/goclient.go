@@ -11,9 +11,13 @@ import (
 	"time"
 
 	"dbdb/httpapi/client"
+	"dbdb/tests/partition/cluster"
 	"dbdb/tests/partition/history"
 	"dbdb/tests/partition/run"
 )
+
+// callTimeout ends a call of the Go client that would otherwise wait forever.
+const callTimeout = 10 * time.Second
 
 // GoClient adds calls of the Go client to a load. It makes no calls until one of its Start methods is called.
 type GoClient struct {
@@ -26,7 +30,7 @@ type GoClient struct {
 
 // NewGoClient returns a client that uses only one node. Each of its round trips takes longer by distance.
 func (l *Load) NewGoClient(node int, distance time.Duration) GoClient {
-	link := &run.Link{NoHandicaps: true}
+	link := newLink()
 	link.Delay.Store(int64(distance))
 	return GoClient{load: l, client: l.goClientAt(node, link), node: node, distance: distance}
 }
@@ -34,7 +38,17 @@ func (l *Load) NewGoClient(node int, distance time.Duration) GoClient {
 // NewMovingGoClient returns a client that knows all nodes. If its first node has failed, the client can meet its bounds
 // only if it finds another node, and stays there.
 func (l *Load) NewMovingGoClient(first int) GoClient {
-	return GoClient{load: l, client: l.NewClient(first, &run.Link{NoHandicaps: true}), node: first, mayMove: true}
+	return GoClient{load: l, client: l.NewClient(first, newLink()), node: first, mayMove: true}
+}
+
+// newLink returns the path between one Go client and the nodes. It injects no fault, and exempts the client from the
+// handicaps that a run may give its clients, such as giving up early.
+func newLink() *run.Link { return &run.Link{NoHandicaps: true} }
+
+// goClientAt returns a Go client that uses only one node.
+func (l *Load) goClientAt(node int, link *run.Link) *client.Client {
+	host := node + 1 // Hosts are numbered from 1.
+	return l.NewClientAt(cluster.HostAddr(host), link)
 }
 
 // StartWrites times writes of small values.
@@ -46,9 +60,11 @@ func (c GoClient) StartWrites(perSecond int) {
 		})
 		if c.mayMove {
 			// The client's node is unknown, so the bound is that of a follower, which is the longer bound.
-			return result{op, "writes of a Go client that knows all nodes", m.smallWrite(anyFollower)}
+			followerWork := m.smallWriteWork(anyFollower)
+			return result{op: op, kind: "writes of a Go client that knows all nodes", work: followerWork}
 		}
-		return result{op, "writes of the Go client", c.withDistance(m.smallWrite(c.node))}
+		writeWork := c.withDistance(m.smallWriteWork(c.node))
+		return result{op: op, kind: "writes of the Go client", work: writeWork}
 	})
 }
 
@@ -59,7 +75,7 @@ func (c GoClient) StartLocks() {
 		holdTime       = time.Second // This is long enough for the Lock call to be waiting.
 	)
 	l := c.load
-	holders := l.rawClients("holder")
+	holders := l.httpClients("holder")
 	l.repeat(locksPerSecond, func(m measurement, number int) result {
 		holder := holders[l.randomNode()]
 		key := fmt.Sprint("locked/", number)
@@ -68,27 +84,27 @@ func (c GoClient) StartLocks() {
 		var release run.Response
 		var locked history.Op
 		var lease *client.Lease
-		var both sync.WaitGroup
-		both.Go(func() {
+		var calls sync.WaitGroup
+		calls.Go(func() {
 			l.Sleep(holdTime)
 			release = holder.Send(http.MethodDelete, l.path(key), "")
 		})
-		both.Go(func() {
+		calls.Go(func() {
 			locked = c.record("Lock, timed from the release", func(ctx context.Context) (err error) {
 				lease, err = c.client.Lock(ctx, l.prefix+key, client.LockOptions{})
 				return err
 			})
 		})
-		both.Wait()
+		calls.Wait()
 		if lease != nil {
 			_ = lease.Release() // If the release fails, the key expires.
 		}
 
 		// The holder deletes the key. The waiter then learns from the leader that it is its turn, and writes the key.
-		holderWork := m.smallWrite(holder.Node)
-		waiterWork := c.withDistance(m.askLeader(c.node).then(m.smallWrite(c.node)))
-		locked.Call = release.Call
-		return result{locked, "waits for a lock", holderWork.then(waiterWork)}
+		holderWork := m.smallWriteWork(holder.Node)
+		waiterWork := c.withDistance(m.leaderWork(c.node).then(m.smallWriteWork(c.node)))
+		locked.Call = release.Call // The time before the release does not count.
+		return result{op: locked, kind: "waits for a lock", work: holderWork.then(waiterWork)}
 	})
 }
 

@@ -1,11 +1,11 @@
 package latency
 
 // This file says how long each request would ideally take. It repeats the table of round trips and fsyncs in
-// cmd/dbdb/docs/deployment.md.
+// cmd/dbdb/docs/deployment.md. bound.go adds the allowances that turn this ideal time into a bound.
 
 import "time"
 
-// work is what a request must wait for, one step after the other.
+// work counts what a request must wait for in sequence. Whatever happens in parallel counts once.
 type work struct {
 	clientRoundTrips int // between the client and its node
 	roundTrips       int // between nodes
@@ -55,43 +55,44 @@ type measurement struct {
 // anyFollower can be passed as a node that is not the leader.
 const anyFollower = -1
 
-// askLeader is the work of a request that the leader answers from its memory. A follower must forward such a request.
-func (m measurement) askLeader(node int) work {
+// leaderWork is the work of a request that the leader answers from its memory. A follower must forward such a request.
+func (m measurement) leaderWork(node int) work {
 	if node == m.leader {
 		return work{clientRoundTrips: 1}
 	}
 	return work{clientRoundTrips: 1, roundTrips: 1}
 }
 
-// askMajority is the work of a request for which the leader must also hear from a majority.
-func (m measurement) askMajority(node int) work {
-	return m.askLeader(node).then(work{roundTrips: 1})
+// majorityWork is the work of a request for which the leader must also hear from a majority.
+func (m measurement) majorityWork(node int) work {
+	return m.leaderWork(node).then(work{roundTrips: 1})
 }
 
-// renewal is the work of restarting a key's TTL. It needs a majority, but no disk.
-func (m measurement) renewal(node int) work { return m.askMajority(node) }
+// renewalWork is the work of restarting a key's TTL. It needs a majority, but no disk.
+func (m measurement) renewalWork(node int) work { return m.majorityWork(node) }
 
-// write is the work of a write. The nodes of the majority store the entry at the same time, so one fsync counts.
-func (m measurement) write(node, bytes int) work {
-	return m.askMajority(node).then(work{fsyncs: 1, bytes: bytes})
+// writeWork is the work of a write. The nodes of the majority store the entry at the same time, so one fsync counts.
+func (m measurement) writeWork(node, bytes int) work {
+	return m.majorityWork(node).then(work{fsyncs: 1, bytes: bytes})
 }
 
-// smallWrite is the work of a write whose value is too small to matter.
-func (m measurement) smallWrite(node int) work { return m.write(node, 0) }
+// smallWriteWork is the work of a write whose value is too small to matter.
+func (m measurement) smallWriteWork(node int) work { return m.writeWork(node, 0) }
 
-// read is the work of a linearizable read, for which a majority must confirm that the leader still leads.
-func (m measurement) read(node int) work {
+// readWork is the work of a linearizable read, for which a majority must confirm that the leader still leads.
+func (m measurement) readWork(node int) work {
 	if node == m.leader {
-		return m.askMajority(node)
+		return m.majorityWork(node)
 	}
 	// The table has no fsync for a read, because it describes an idle cluster. Under load, a follower learns that a
 	// recent write is committed only once it has stored that write.
 	ownFsync := work{fsyncs: 1}
+	// In a small cluster, the follower and the leader are a majority, so the leader need not ask any other node.
 	isMajorityWithLeader := m.clusterSize <= 3
 	if isMajorityWithLeader {
-		return m.askLeader(node).then(ownFsync)
+		return m.leaderWork(node).then(ownFsync)
 	}
-	return m.askMajority(node).then(ownFsync)
+	return m.majorityWork(node).then(ownFsync)
 }
 
 // kindAt adds a node's role to the name of a kind of request. The roles are judged separately, so that the slow requests
