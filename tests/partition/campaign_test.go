@@ -17,9 +17,9 @@ import (
 // longCampaign returns a campaign that is far from having run enough seeds, so only a failure can end it.
 func longCampaign(o options) *campaign {
 	return &campaign{
-		options:      o,
+		opts:         o,
 		minSeeds:     100,
-		violated:     map[string]verdict.Kind{},
+		totals:       newTotals(),
 		lastProgress: time.Now(),
 		progress:     io.Discard,
 	}
@@ -42,8 +42,8 @@ func TestCampaignGoesOnUntilAWrongResultAndShowsTheGravest(t *testing.T) {
 		c.add(failedSeed(1, kind, history.Locks))
 		c.add(failedSeed(2, verdict.Slower, history.Locks))
 
-		assert.Equal(t, kind, c.shown.Finding().Kind)
-		assert.Equal(t, kind, c.violated[history.Locks])
+		assert.Equal(t, kind, c.mostRelevant.Finding().Kind)
+		assert.Equal(t, kind, c.totals.violated[history.Locks])
 	}
 	assert.True(t, c.isOver())
 }
@@ -66,9 +66,9 @@ func TestSeedCountsOnceIfShrinkingFindsAWrongResult(t *testing.T) {
 	c.add(failedSeed(7, verdict.Slower, history.Locks))
 	shrunk := failedSeed(7, verdict.WrongResult, history.Locks)
 
-	c.recount(shrunk)
+	c.totals.replaceVerdict(shrunk)
 
-	assert.Equal(t, verdict.Tally{Runs: 1, Findings: []verdict.Finding{*shrunk.Finding()}}, c.tally)
+	assert.Equal(t, verdict.Tally{Runs: 1, Findings: []verdict.Finding{*shrunk.Finding()}}, c.totals.tally)
 }
 
 func TestCampaignThatWaitsForOneGuaranteeStillReportsAnother(t *testing.T) {
@@ -80,23 +80,23 @@ func TestCampaignThatWaitsForOneGuaranteeStillReportsAnother(t *testing.T) {
 
 	_, continues := c.nextSeed()
 	assert.True(t, continues, "a violation of another guarantee does not end the campaign")
-	assert.EqualValues(t, 2, c.shown.Seed)
+	assert.EqualValues(t, 2, c.mostRelevant.Seed)
 
 	c.add(failedSeed(4, verdict.WrongResult, history.Watches))
 
 	_, continues = c.nextSeed()
 	assert.False(t, continues, "a violation of the awaited guarantee ends the campaign")
-	assert.EqualValues(t, 4, c.shown.Seed)
+	assert.EqualValues(t, 4, c.mostRelevant.Seed)
 }
 
 func TestCampaignContinuesUntilEveryGuaranteeIsExercised(t *testing.T) {
-	c := campaign{minSeeds: 1, maxSeeds: 3, seedsStarted: 2, checked: map[string]int{}}
+	c := campaign{minSeeds: 1, maxSeeds: 3, seedsStarted: 2, totals: newTotals()}
 	for _, g := range history.Guarantees() {
-		c.checked[g.Name] = 1
+		c.totals.checked[g.Name] = 1
 	}
 	assert.True(t, c.isOver(), "every guarantee is exercised")
 
-	delete(c.checked, history.Failover)
+	delete(c.totals.checked, history.Failover)
 	assert.False(t, c.isOver(), "one guarantee is unexercised")
 
 	c.seedsStarted = c.maxSeeds

@@ -10,10 +10,12 @@
 //   - A part is a piece of a seed that can be left out: a fault, a workload or a feature of the world. Parts have names
 //     such as fault:2, load:locks and world:tls.
 //   - To shrink a failing seed is to leave out the parts that its failure does not need.
+//   - A variant is a way to run a seed with only some of its parts, and a trial is the result of one run.
 //   - A timing is a number that selects one of the orders in which a seed's goroutines can run.
 //   - A site is a line of dbdb that uses a mutex, an atomic variable or a channel.
 //   - An interrupt is a short sleep that the suite forces on a goroutine at a site, to expose a race.
 //   - The seeded runtime is the patched Go runtime of package simruntime, with which a seed repeats exactly.
+//   - A finding is the gravest violation of one run. Package dbdb/tests/verdict orders the kinds of finding.
 //
 // # Packages
 //
@@ -44,9 +46,11 @@
 //
 //   - seed.go: one whole run in virtual time.
 //   - options.go: the values of the flags.
-//   - campaign.go: many seeds, and their totals.
+//   - campaign.go: many seeds, and the choice of the seed to show.
+//   - totals.go: what those seeds have checked and found.
 //   - child.go: the process of one seed.
 //   - messages.go: what that process tells the campaign while it runs.
+//   - crash.go: the result of a process that has crashed.
 //   - parts.go: the names of a seed's parts.
 //   - trial.go: a seed with only some of its parts, and the result of running it.
 //   - explain.go: what a campaign does with the failure that it shows.

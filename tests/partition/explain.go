@@ -3,11 +3,9 @@ package partition
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"dbdb/tests/partition/history"
-	"dbdb/tests/verdict"
 )
 
 // This file makes a campaign's failing seed easy to read. The campaign first shrinks the seed, which leaves out the
@@ -17,62 +15,61 @@ import (
 // shrinkTime limits the real time that the user waits for a smaller run.
 const shrinkTime = time.Minute
 
-// shouldExplain reports whether r has a failure that is worth the time of shrinking and replaying it.
-func (c *campaign) shouldExplain(r trial) bool {
-	found := r.Finding()
-	onlyVerdictMatters := c.until != "" || c.repeat > 1
+// shouldExplain reports whether t has a failure that is worth the time of shrinking and replaying it.
+func (c *campaign) shouldExplain(t trial) bool {
+	found := t.Finding()
+	// With -until, the user asks only whether a guarantee fails, and with -repeat, only whether the seeds repeat.
+	onlyVerdictMatters := c.opts.until != "" || c.opts.repeat > 1
 	if found == nil || onlyVerdictMatters {
 		return false
 	}
-	if r.hasHung() { // Each repetition would take minutes.
+	if t.hasHung() { // Each repetition would take minutes.
 		return false
 	}
 	// The summary shows only the gravest finding, which may come from the earlier checks of package raft.
 	return c.coreFinding == nil || !c.coreFinding.Kind.IsGraverThan(found.Kind)
 }
 
-// explain returns a smaller run of a failing seed, with its steps and the command that repeats it.
-func (c *campaign) explain(r trial) trial {
+// explain returns the run to show for a failing seed, with the nodes' steps and the command that repeats it. If the seed
+// can be shrunk, that is the smaller run.
+func (c *campaign) explain(t trial) trial {
 	var rerunFlags []string
 	var race *history.Race
-	// Shrinking needs runs that repeat exactly. With -only, the user has already chosen the parts.
-	if seedRuntime != nil && c.only == "" {
-		r, race = c.shrink(r)
-		rerunFlags = r.rerunFlags()
+	// Shrinking needs the seeded runtime, with which runs repeat exactly. And it is pointless with -only, with which
+	// the user has already chosen what the run keeps.
+	if hasSeededRuntime() && c.opts.only == "" {
+		t, race = c.shrink(t)
+		rerunFlags = t.rerunFlags()
 	}
-	replay := c.runInChild(context.Background(), r.Seed, append(rerunFlags, "-debug")...)
-	if r.failsLike(replay) { // Without the seeded runtime, the replay may pass.
-		r = replay
+	replay := c.runInChild(context.Background(), t.Seed, append(rerunFlags, "-debug")...)
+	if t.failsLike(replay) { // Without the seeded runtime, the replay may pass.
+		t = replay
 	}
-	r.Rerun = c.rerunCommand(history.VirtualBackend, r.Seed, rerunFlags...)
-	r.Race = race
-	return r
+	t.Rerun = c.opts.rerunCommand(history.VirtualBackend, t.Seed, rerunFlags...)
+	t.Race = race
+	return t
 }
 
 // shrink returns the smallest failing run that it finds in time, and the race that the failure needs, if any.
-func (c *campaign) shrink(r trial) (trial, *history.Race) {
+//
+// While a milder failure is being shrunk, a smaller run may give a wrong result, which is the gravest kind of finding.
+// shrink then returns that run instead, and corrects the campaign's totals.
+func (c *campaign) shrink(t trial) (trial, *history.Race) {
+	gravest := t.Violations[0]
 	fmt.Fprintf(c.progress, "Seed %d violates %s. Shrinking it for up to %.0f s.\n",
-		r.Seed, r.Violations[0].Guarantee, shrinkTime.Seconds())
+		t.Seed, gravest.Guarantee, shrinkTime.Seconds())
 	ctx, cancel := context.WithTimeout(context.Background(), shrinkTime)
 	defer cancel()
-	runVariant := func(v variant) trial { return c.runInChild(ctx, r.Seed, v.flags()...) }
-	s := shrinker{best: r, run: runVariant}
+	runVariant := func(v variant) trial { return c.runInChild(ctx, t.Seed, v.flags()...) }
+	s := shrinker{best: t, run: runVariant}
 	s.shrink(ctx)
 	fmt.Fprintf(c.progress, "Its faults, workloads and settings have shrunk from %d to %d.\n",
-		len(r.parts), len(s.best.parts))
+		len(t.parts), len(s.best.parts))
 
 	if s.wrongResult != nil {
 		fmt.Fprintln(c.progress, "One of the smaller runs gave a wrong result, which is shown instead.")
-		c.recount(*s.wrongResult)
+		c.totals.replaceVerdict(*s.wrongResult)
 		return *s.wrongResult, nil
 	}
 	return s.best, s.race()
-}
-
-// recount replaces the finding of a seed that has already failed, so that the seed still counts once.
-func (c *campaign) recount(r trial) {
-	isOfThisSeed := func(f verdict.Finding) bool { return f.Seed == r.Seed }
-	c.tally.Findings = slices.DeleteFunc(c.tally.Findings, isOfThisSeed)
-	c.tally.Runs--
-	c.count(r)
 }

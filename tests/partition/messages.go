@@ -17,7 +17,8 @@ import (
 //
 //	part "fault:2"
 
-// messageKind is the first word of the lines that carry a value of type T.
+// messageKind is the first word of a message. T is the type of its value, so the child and the campaign cannot disagree
+// about that type.
 type messageKind[T any] string
 
 const (
@@ -27,7 +28,8 @@ const (
 	interruptMessage messageKind[interrupt] = "interrupt"
 	// violationMessage has the first violation of a guarantee, or a later violation that is graver.
 	violationMessage messageKind[history.Violation] = "violation"
-	// stepMessage has one step of a node. Recording steps is slow, so only a child with -debug sends them.
+	// stepMessage has one event at a node, such as a rule of Raft that it has followed, for the report's diagram.
+	// Recording steps is slow, so only a child with -debug sends them.
 	stepMessage messageKind[timeline.Event] = "step"
 )
 

@@ -15,54 +15,61 @@ import (
 // This file has the suite's options. It derives a seed's configuration from them, and turns them back into flags for a
 // child process or for a user who wants to repeat a run.
 
-// options are the values of the command line's flags, which flags_test.go defines. A zero value means the default.
+// options are the values of the command line's flags, which flags_test.go defines. A flag that the user has not set has
+// its zero value, except that repeat is then 1.
 type options struct {
 	// These options say how much to run.
-	backend  string        // virtual or processes
+	backend  string        // virtual or processes, or empty for the default
 	seed     uint64        // the first seed
 	seeds    int           // the exact number of seeds
 	duration time.Duration // the least real time to run for (-for)
 	repeat   int           // the number of runs of each seed
 
 	// These options change what a seed does.
-	nodes      int    // the size of the cluster
-	faults     string // text that a fault's name must contain
-	until      string // the only guarantee whose violation ends a run
-	only       string // the parts of the seed to keep, separated by commas: see parts.go
-	timing     uint64 // the choice of an order in which goroutines run
-	interrupts int    // the greatest number of interrupts: see interrupts.go
+	nodes         int    // the size of the cluster
+	faults        string // text that a fault's name must contain
+	until         string // the only guarantee whose violation ends the campaign
+	only          string // the parts of the seed to keep, separated by commas: see parts.go
+	timing        uint64 // the choice of an order in which goroutines run
+	maxInterrupts int    // the greatest number of interrupts: see interrupts.go
 
 	// These options concern input and output.
 	debug, verbose bool
-	core           string // the file with the results of the earlier checks of package raft
+	coreFile       string // the file with the results of the earlier checks of package raft
 	program        string // the store to judge instead of dbdb (-bin)
-	report         string // the path of the HTML report
+	reportFile     string // the path of the HTML report
 	coverDir       string // the directory for the children's coverage data
 }
 
-// selection returns the flags that change what a seed does, if they are set. A child or a rerun must get them too.
-func (o options) selection() (flags []string) {
-	add := func(name, value, unset string) {
-		if value != unset {
+// seedFlags returns the flags that change what a seed does, if they are set. A child or a rerun must get them too.
+func (o options) seedFlags() (flags []string) {
+	add := func(name, value string) {
+		if value != "" {
 			flags = append(flags, "-"+name+"="+value)
 		}
 	}
-	add("nodes", fmt.Sprint(o.nodes), "0")
-	add("faults", o.faults, "")
-	add("until", o.until, "")
-	add("only", o.only, "")
-	add("timing", fmt.Sprint(o.timing), "0")
-	add("interrupts", fmt.Sprint(o.interrupts), "0")
+	addNumber := func(name string, value uint64) {
+		if value != 0 {
+			add(name, fmt.Sprint(value))
+		}
+	}
+	addNumber("nodes", uint64(o.nodes))
+	add("faults", o.faults)
+	add("until", o.until)
+	add("only", o.only)
+	addNumber("timing", o.timing)
+	addNumber("interrupts", uint64(o.maxInterrupts))
 	return flags
 }
 
-// world returns the configuration that a virtual seed draws, before -only reduces it. Interrupts and small structures
-// are available only in a build by package simruntime.
-func (o options) world(seed uint64) cluster.World {
+// drawWorld returns the configuration of a virtual seed, before -only reduces it. A seed may ask for interrupts, or for
+// small data structures inside dbdb, but it gets them only in a build by package simruntime.
+func (o options) drawWorld(seed uint64) cluster.World {
 	w := cluster.DrawWorld(seed)
 	w.Nodes = cmp.Or(o.nodes, w.Nodes)
-	w.Interrupts = w.Interrupts && seedRuntime != nil
-	w.SmallStructures = w.SmallStructures && cluster.ShrinkStructures != nil
+	w.Interrupts = w.Interrupts && hasSeededRuntime()
+	canShrinkStructures := cluster.ShrinkStructures != nil
+	w.SmallStructures = w.SmallStructures && canShrinkStructures
 	return w
 }
 
@@ -71,11 +78,12 @@ func (o options) selectFaults(faults []nemesis.Fault) []nemesis.Fault {
 	return slices.DeleteFunc(faults, func(f nemesis.Fault) bool { return !strings.Contains(f.Name, o.faults) })
 }
 
-// rerunCommand returns the shell command with which a user repeats a run.
+// rerunCommand returns the shell command with which a user repeats a run. Only a virtual seed in the seeded runtime
+// repeats exactly. EXACT=0 tells make to build without that runtime, as this binary was built.
 func (o options) rerunCommand(backend string, seed uint64, moreFlags ...string) string {
 	flags := fmt.Sprintf("-backend %s -seed %d", backend, seed)
-	for _, f := range append(o.selection(), moreFlags...) {
-		if strings.Contains(f, " ") {
+	for _, f := range append(o.seedFlags(), moreFlags...) {
+		if strings.Contains(f, " ") { // The value of -faults may have spaces.
 			f = `"` + f + `"`
 		}
 		flags += " " + f
@@ -83,7 +91,7 @@ func (o options) rerunCommand(backend string, seed uint64, moreFlags ...string) 
 	switch {
 	case backend == history.ProcessesBackend:
 		return fmt.Sprintf("make partition FOR=%v FLAGS='%s'", o.processesDuration(), flags) + timingVaries
-	case seedRuntime == nil:
+	case !hasSeededRuntime():
 		return fmt.Sprintf("make partition EXACT=0 FLAGS='%s -seeds 1'", flags) + timingVaries
 	}
 	return fmt.Sprintf("make partition FLAGS='%s -seeds 1'", flags)
@@ -92,13 +100,13 @@ func (o options) rerunCommand(backend string, seed uint64, moreFlags ...string) 
 // timingVaries is the shell comment after a command that cannot repeat a run exactly.
 const timingVaries = "  # the same faults, but timing varies"
 
-// sharesTime reports whether -for applies to both backends, because -backend selects neither.
-func (o options) sharesTime() bool { return o.backend == "" && o.duration != 0 }
+// backendsShareTime reports whether -for applies to both backends, because -backend selects neither.
+func (o options) backendsShareTime() bool { return o.backend == "" && o.duration != 0 }
 
-// processesDuration returns how long real processes run. If both backends run, the processes get less time, because
-// the virtual backend injects many more faults per second.
+// processesDuration returns how long real processes run. If both backends run, the processes get a third of -for,
+// because the virtual backend injects many more faults per second.
 func (o options) processesDuration() time.Duration {
-	if o.sharesTime() {
+	if o.backendsShareTime() {
 		return (o.duration / 3).Truncate(time.Second)
 	}
 	return o.duration

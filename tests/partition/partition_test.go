@@ -55,12 +55,12 @@ func TestGuarantees(t *testing.T) {
 	}
 
 	progress := io.Discard
-	if flags.report != "" || flags.verbose {
+	if flags.reportFile != "" || flags.verbose {
 		progress = os.Stderr
 		fmt.Fprintf(progress, "Injecting faults from -seed %d\n", flags.seed)
 	}
-	if flags.report != "" { // After Ctrl-C, the previous run's report must not pass for this run's.
-		require.NoError(t, report.WriteUnfinished(flags.report, flags.seed))
+	if flags.reportFile != "" { // After Ctrl-C, the previous run's report must not pass for this run's.
+		require.NoError(t, report.WriteUnfinished(flags.reportFile, flags.seed))
 	}
 
 	core := loadCore(t)
@@ -83,7 +83,8 @@ func firstSeed() uint64 {
 	case flags.duration == 0 && flags.seeds == 0:
 		return 1
 	}
-	return 1 + rand.Uint64N(1_000_000_000)
+	const maxRandomSeed = 1_000_000_000
+	return 1 + rand.Uint64N(maxRandomSeed)
 }
 
 // checkProcesses runs all workloads on real processes under the selected faults. It returns no result if the flags or
@@ -99,17 +100,18 @@ func checkProcesses(t *testing.T) []history.Result {
 		}
 		progressInterval := max(20*time.Second, flags.duration/10)
 		go n.ShowProgress(progressInterval)
-		everyFault := !flags.sharesTime()
+		// With only a share of the time, the run may end before it has injected every kind of fault.
+		everyFault := !flags.backendsShareTime()
 		n.Exercise(workload.All, func() { n.InjectRounds(faults, flags.processesDuration(), everyFault) })
 	})
 }
 
 // loadCore returns the results of the checks of package raft that make partition has run before the suite.
 func loadCore(t *testing.T) []verdict.Tally {
-	if flags.core == "" {
+	if flags.coreFile == "" {
 		return nil
 	}
-	tallies, err := verdict.Load(flags.core)
+	tallies, err := verdict.Load(flags.coreFile)
 	require.NoError(t, err)
 	return tallies
 }
@@ -118,7 +120,7 @@ func loadCore(t *testing.T) []verdict.Tally {
 // interrupt that never happened, because such a pass would prove nothing.
 func runCampaign(t *testing.T, progress io.Writer, coreFinding *verdict.Finding) history.Result {
 	c := campaign{
-		options:     flags,
+		opts:        flags,
 		minSeeds:    defaultSeeds,
 		maxSeeds:    enoughSeeds,
 		dir:         t.TempDir(),
@@ -130,18 +132,19 @@ func runCampaign(t *testing.T, progress io.Writer, coreFinding *verdict.Finding)
 	}
 	if flags.seeds != 0 {
 		c.minSeeds, c.maxSeeds = flags.seeds, flags.seeds
-		c.duration = 0
+		c.opts.duration = 0
 	}
 	r := c.run()
+	// A run that the user has narrowed need not exercise every guarantee.
 	hasFewSeeds := flags.seeds != 0 && flags.seeds < enoughSeeds
 	r.Partial = hasFewSeeds || flags.faults != "" || flags.only != ""
 	if r.Failed() {
 		return r
 	}
 	switch {
-	case !c.hasInjectedFault && flags.only == "":
+	case !c.totals.hasInjectedFault && flags.only == "":
 		t.Error("no seed's world allowed any of the selected faults")
-	case !c.hasInterrupted && len(flags.onlySites()) > 0:
+	case !c.totals.hasInterrupted && len(flags.onlySites()) > 0:
 		t.Error("no goroutine was interrupted at the site that -only names: has an edit moved it?")
 	}
 	return r
@@ -182,7 +185,7 @@ func conclude(t *testing.T, r report.Report) {
 	if r.Failed() {
 		t.Fail()
 	}
-	path := flags.report
+	path := flags.reportFile
 	if path == "" && t.Failed() {
 		gravest := r.GravestFirst()[0]
 		path = filepath.Join(os.TempDir(), fmt.Sprintf("dbdb-partition-%d.html", gravest.Seed))

@@ -21,10 +21,12 @@ const (
 	loadPrefix  = "load:"  // load:locks is a workload.
 	worldPrefix = "world:" // world:tls is a feature of the seed's world, which is its configuration.
 
-	// A site is a line at which a goroutine can be interrupted, and it has two names. Shrinking uses the line, as in
-	// line:kvstore/queue.go:101, which means the same in every run of one build. A user gets the site's number, as in
-	// site:37, which means the same in one run even after an added print statement has moved the line.
+	// A site is a line of dbdb at which a goroutine can be interrupted (see interrupts.go). It has two names.
+	//
+	// line:kvstore/queue.go:101 names a site by its place. Shrinking uses this name, because it is the same in all runs.
 	linePrefix = "line:"
+	// site:37 is the 37th site that the run reaches. A user gets this name, because it stays valid for that run after
+	// an added print statement has moved the line.
 	sitePrefix = "site:"
 )
 
@@ -39,10 +41,11 @@ const (
 
 func sitePart(number int) string { return fmt.Sprint(sitePrefix, number) }
 
-// includes reports whether this run has a part. If it does, a child tells its parent, which so learns the parts that
-// shrinking can leave out.
-func (o options) includes(part string) bool {
-	if o.only != "" && !slices.Contains(strings.Split(o.only, ","), part) {
+// keepAndAnnounce reports whether -only keeps a part. A run calls it when it reaches that part. A child process also
+// announces each kept part to its parent, so that shrinking knows what it can try to leave out.
+func (o options) keepAndAnnounce(part string) bool {
+	isKept := o.only == "" || slices.Contains(strings.Split(o.only, ","), part)
+	if !isKept {
 		return false
 	}
 	partMessage.send(part)
@@ -59,7 +62,7 @@ func (o options) onlySites() (parts []string) {
 	return parts
 }
 
-// numberedPart matches the names of the parts that do not belong to the world.
+// numberedPart matches the name of a fault, of a storm's step, or of a site.
 var numberedPart = regexp.MustCompile(
 	fmt.Sprintf(`^(fault:[0-%d]|step:[\d.]+|site:\d+|line:\S+\.go:\d+)$`, nemesis.FaultsPerSeed))
 
@@ -69,17 +72,17 @@ func isPart(name string) bool {
 }
 
 // worldParts returns the names of all optional workloads and features. It collects them from reduceWorld, which asks
-// about each part of a world that has everything.
+// about each part of a world that has everything. The storm at the start is left out, because it counts as a fault.
 func worldParts() (parts []string) {
 	everything := cluster.World{
-		Nodes:              5,
+		Nodes:              reducedNodes + 1,
 		TLS:                true,
 		BehindBalancer:     true,
 		Impatient:          true,
 		SmallSocketBuffers: true,
 		SmallStructures:    true,
 		Interrupts:         true,
-		Quota:              1,
+		Quota:              1, // Any quota will do, and so will any timeouts.
 		ElectionTimeouts:   []time.Duration{time.Second},
 	}
 	reduceWorld(everything, func(part string) bool {
@@ -89,7 +92,11 @@ func worldParts() (parts []string) {
 	return parts
 }
 
-// reduceWorld returns the world with only the parts that keep accepts. It asks only about parts that the world has.
+// reducedNodes is the size to which a larger cluster is cut if the part world:nodes is left out.
+const reducedNodes = 3
+
+// reduceWorld returns the world with only the parts that keep accepts. It must ask only about parts that the world
+// has, because keep may announce the part to shrinking. So each call of keep comes last in its condition.
 func reduceWorld(w cluster.World, keep func(part string) bool) cluster.World {
 	for _, name := range cluster.OptionalWorkloads {
 		if w.Runs(name) && !keep(loadPrefix+name) {
@@ -109,7 +116,6 @@ func reduceWorld(w cluster.World, keep func(part string) bool) cluster.World {
 	if w.ElectionTimeouts != nil && !keep("world:timeouts") {
 		w.ElectionTimeouts = nil
 	}
-	const reducedNodes = 3
 	if w.Nodes > reducedNodes && !keep("world:nodes") {
 		w.Nodes = reducedNodes
 	}

@@ -48,8 +48,8 @@ func TestShrinkingFindsTheLineOfARace(t *testing.T) {
 		line := fmt.Sprint("a.go:", culprit)
 
 		s := shrinkFakeRun(t, func(v variant, interrupts int) bool {
-			if v.line != "" {
-				return v.line == line && interrupts > 0 && v.timing == 3
+			if v.onlyLine != "" {
+				return v.onlyLine == line && interrupts > 0 && v.timing == 3
 			}
 			return interrupts >= culprit
 		})
@@ -64,7 +64,7 @@ func TestShrinkingFindsTheLineOfARace(t *testing.T) {
 func TestRaceThatRecursInNoOtherRunIsOnlySuspected(t *testing.T) {
 	s := shrinkFakeRun(t, func(v variant, interrupts int) bool {
 		hasBothParts := len(v.parts) == 2
-		isOriginalRun := hasBothParts && v.line == "" && v.timing == 0
+		isOriginalRun := hasBothParts && v.onlyLine == "" && v.timing == 0
 		return isOriginalRun && interrupts >= 777
 	})
 

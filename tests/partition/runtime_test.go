@@ -20,7 +20,7 @@ import (
 // simruntime, and that a deadlock ends such a run. A plain go test lacks that runtime, and skips them.
 
 func needSeededRuntime(t *testing.T) {
-	if seedRuntime == nil {
+	if !hasSeededRuntime() {
 		t.Skip("needs the seeded runtime: after make partition, run bin/partition.test -test.run SeededRuntime")
 	}
 }

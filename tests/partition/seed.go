@@ -20,18 +20,23 @@ import (
 )
 
 // This file runs one seed: it starts a simulated cluster, runs the workloads while the nemesis injects faults, and
-// collects the verdicts. Everything runs in a bubble of testing/synctest, whose clock is virtual.
+// collects the verdicts. Everything runs in a bubble of testing/synctest, whose clock is virtual. A seed's
+// world is its configuration, such as the number of nodes.
 
-// seedRuntime makes Go's runtime take its random choices from a seed, and call atSite, unless that is nil, wherever a
-// goroutine synchronizes. It is nil except in a build by package simruntime. Without it, a seed fixes the
-// configuration and the faults, but Go's scheduler, maps and select statements still make each run different.
+// seedRuntime makes Go's runtime take its random choices from a seed. If atSite is not nil, the runtime also calls
+// atSite wherever a goroutine synchronizes. Only a build by package simruntime sets this variable.
 var seedRuntime func(seed uint64, atSite func(pc uintptr))
+
+// hasSeededRuntime reports whether a seed repeats exactly in this build. Otherwise a seed fixes the configuration and
+// the faults, but Go's scheduler, maps and select statements still make each run different.
+func hasSeededRuntime() bool { return seedRuntime != nil }
 
 // simulate runs one seed in virtual time.
 func simulate(t *testing.T, o options) history.Result {
 	// The faults are drawn for the whole world, so that they stay the same when -only reduces that configuration.
-	wholeWorld := o.world(o.seed)
-	world := reduceWorld(wholeWorld, o.includes)
+	wholeWorld := o.drawWorld(o.seed)
+	world := reduceWorld(wholeWorld, o.keepAndAnnounce)
+	// Some worlds are made for particular faults. A seed with such a world gets one of those featured faults.
 	featured := o.selectFaults(nemesis.FeaturedDrills(wholeWorld))
 	others := o.selectFaults(nemesis.VirtualFaults(wholeWorld))
 	faults := nemesis.DrawFaults(o.seed, featured, others)
@@ -40,27 +45,24 @@ func simulate(t *testing.T, o options) history.Result {
 	// directory that an aborted run has left behind.
 	dir := t.TempDir()
 	cryptotest.SetGlobalRandom(t, o.seed)
-	if seedRuntime != nil {
-		gcPercent := debug.SetGCPercent(-1) // collectGarbage replaces the automatic collector.
+	if hasSeededRuntime() {
+		const gcOff = -1
+		gcPercent := debug.SetGCPercent(gcOff) // collectGarbage replaces the automatic collector.
 		defer debug.SetGCPercent(gcPercent)
 		runtime.GC()
-		var atSite func(pc uintptr)
-		if world.Interrupts {
-			atSite = newInterrupter(o).atSite
-		}
-		// The timing changes the runtime's choices, but neither the world nor the faults.
-		seedRuntime(o.seed+(o.timing<<32), atSite)
+		startSeededRuntime(o, world)
 	}
 
 	var r *run.Run
-	var hash string
-	leaked := runInBubble(t, func(t *testing.T) {
-		backend := cluster.NewVirtual(o.seed, world, dir, outputOf(o))
-		r = run.New(t, backend, run.Config{Seed: o.seed, World: world, Until: o.until, OnViolation: violationMessage.send})
-		if seedRuntime != nil {
+	var hash string // Two runs with the same hash have had the same network traffic.
+	leakedStacks := runInBubble(t, func(t *testing.T) {
+		backend := cluster.NewVirtual(o.seed, world, dir, nodeOutput(o))
+		config := run.Config{Seed: o.seed, World: world, Until: o.until, OnViolation: violationMessage.send}
+		r = run.New(t, backend, config)
+		if hasSeededRuntime() {
 			go collectGarbage(r)
 		}
-		n := nemesis.New(r, o.includes)
+		n := nemesis.New(r, o.keepAndAnnounce)
 		hasFormed := n.StartCluster()
 		if hasFormed {
 			r.Exercise(workload.All, func() { n.InjectAll(faults) })
@@ -69,8 +71,8 @@ func simulate(t *testing.T, o options) history.Result {
 		backend.Close()
 		hash = backend.Hash()
 	})
-	if leaked != "" {
-		r.AddLeak(leaked)
+	if leakedStacks != "" {
+		r.AddLeak(leakedStacks)
 	}
 	result := r.Finish()
 	result.Backend = history.VirtualBackend
@@ -78,9 +80,20 @@ func simulate(t *testing.T, o options) history.Result {
 	return result
 }
 
-// outputOf says what the nodes print. With -debug, a user gets their debug logs. A campaign's child process instead
+// startSeededRuntime makes the runtime's choices depend on the seed and on -timing. Another timing thus changes the order
+// of the goroutines, but neither the world nor the faults.
+func startSeededRuntime(o options, world cluster.World) {
+	var atSite func(pc uintptr)
+	if world.Interrupts {
+		atSite = newInterrupter(o).atSite
+	}
+	// The timing goes into the upper half, so that another timing does not get the choices of a neighboring seed.
+	seedRuntime(o.seed+(o.timing<<32), atSite)
+}
+
+// nodeOutput says what the nodes print. With -debug, a user gets their debug logs. A campaign's child process instead
 // sends the nodes' steps to its parent, which draws them in the report.
-func outputOf(o options) cluster.Output {
+func nodeOutput(o options) cluster.Output {
 	out := cluster.Output{Echo: o.verbose || o.debug}
 	switch {
 	case o.debug && isChild():
@@ -103,7 +116,8 @@ func runInBubble(t *testing.T, f func(*testing.T)) (leaked string) {
 		if p == nil {
 			return
 		}
-		if !strings.Contains(fmt.Sprint(p), "blocked goroutines remain") {
+		isLeak := strings.Contains(fmt.Sprint(p), "blocked goroutines remain")
+		if !isLeak {
 			panic(p)
 		}
 		for _, stack := range run.Stacks() {
@@ -119,8 +133,9 @@ func runInBubble(t *testing.T, f func(*testing.T)) (leaked string) {
 // collectGarbage collects garbage until the run ends. The automatic collector would reorder the running goroutines at
 // times that the seed does not determine. This function collects only while all of them are blocked.
 func collectGarbage(r *run.Run) {
+	const interval = 3 * time.Second // This is virtual time.
 	for r.Ctx.Err() == nil {
-		r.Sleep(3 * time.Second)
+		r.Sleep(interval)
 		synctest.Wait()
 		runtime.GC()
 	}

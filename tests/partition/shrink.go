@@ -15,8 +15,8 @@ import (
 // This file shrinks a failing seed: it leaves out every fault, workload and setting that the failure does not need.
 // Those pieces are the seed's parts, which parts.go names. The remaining run is short enough to read.
 
-// timingsPerTry is the number of goroutine orders in which a smaller run must pass before its omission is given up.
-// An omission changes the timing of all the rest, so a single run may pass by luck.
+// timingsPerTry is how many times the shrinker runs each variant of the seed, each time with another timing, that is,
+// another order of the goroutines. Leaving out a part changes the rest of the run, so a single run may pass by luck.
 const timingsPerTry = 2
 
 // shrinker searches for a smaller run that fails in the same way.
@@ -32,6 +32,7 @@ type shrinker struct {
 
 // shrink improves s.best until no part can be left out, or until ctx ends.
 func (s *shrinker) shrink(ctx context.Context) {
+	// A failure that remains without interrupts needs no search for a race.
 	s.omit(ctx, []string{interruptsPart})
 	s.findRace(ctx)
 	// One omission can make another possible, so repeat until a whole round has left out nothing.
@@ -62,10 +63,11 @@ func (s *shrinker) partsWithout(omitted ...string) []string {
 // omit leaves out all of these parts if the failure remains, and otherwise tries each half of them.
 func (s *shrinker) omit(ctx context.Context, parts []string) {
 	rest := s.partsWithout(parts...)
-	if len(rest) == len(s.best.parts) || ctx.Err() != nil {
+	areAlreadyOmitted := len(rest) == len(s.best.parts)
+	if areAlreadyOmitted || ctx.Err() != nil {
 		return
 	}
-	hasShrunk := s.try(variant{parts: rest, line: s.best.line, timing: s.best.timing})
+	hasShrunk := s.try(variant{parts: rest, onlyLine: s.best.onlyLine, timing: s.best.timing})
 	if hasShrunk || len(parts) == 1 {
 		return
 	}
@@ -90,35 +92,34 @@ func (s *shrinker) try(v variant) (hasShrunk bool) {
 	return true
 }
 
-// runAll runs the variants at the same time. If one of them is graver than s.best because it gives a wrong result,
-// runAll keeps it in s.wrongResult.
+// runAll runs the variants at the same time. If one of them gives a wrong result although s.best does not, runAll keeps
+// that run in s.wrongResult.
 func (s *shrinker) runAll(variants []variant) []trial {
 	trials := make([]trial, len(variants))
 	testkit.Concurrently(len(variants), func(k int) {
 		trials[k] = s.run(variants[k])
-		trials[k].line = variants[k].line
+		// A run reports only which parts it has reached. The other settings are needed to repeat it.
+		trials[k].onlyLine = variants[k].onlyLine
 		trials[k].timing = variants[k].timing
 	})
-	for k, r := range trials {
-		if r.Tally().HasWrongResult() && !s.best.Tally().HasWrongResult() {
-			r.maxInterrupts = variants[k].maxInterrupts
-			s.wrongResult = &r
+	for k, t := range trials {
+		if t.Tally().HasWrongResult() && !s.best.Tally().HasWrongResult() {
+			t.maxInterrupts = variants[k].maxInterrupts // The wrong result may recur only with this limit.
+			s.wrongResult = &t
 		}
 	}
 	return trials
 }
 
-// failsLike reports whether another run has the same symptom as r, which must have failed. Shrinking accepts only such
+// failsLike reports whether another run has the same symptom as t, which must have failed. Shrinking accepts only such
 // runs, so that it stays with one bug.
-func (r trial) failsLike(other trial) bool {
+func (t trial) failsLike(other trial) bool {
 	if len(other.Violations) == 0 {
 		return false
 	}
-	a, b := r.Violations[0], other.Violations[0]
-	return a.Kind == b.Kind && symptomOf(a) == symptomOf(b)
+	gravest, otherGravest := t.Violations[0], other.Violations[0]
+	return gravest.Kind == otherGravest.Kind && symptomOf(gravest) == symptomOf(otherGravest)
 }
-
-var digits = regexp.MustCompile(`\d+`)
 
 // symptomOf returns a text that is equal for violations that probably have one cause. Usually the guarantee is enough.
 // But many unrelated bugs violate stability or progress, or make dbdb slower. Their symptom is the beginning of the
@@ -128,5 +129,9 @@ func symptomOf(v history.Violation) string {
 	if !hasManyCauses {
 		return v.Guarantee
 	}
-	return fmt.Sprintf("%.60s", digits.ReplaceAllString(v.Summary, ""))
+	const symptomLength = 60
+	withoutNumbers := anyNumber.ReplaceAllString(v.Summary, "")
+	return fmt.Sprintf("%.*s", symptomLength, withoutNumbers)
 }
+
+var anyNumber = regexp.MustCompile(`\d+`)

@@ -15,7 +15,7 @@ import (
 // variant is a way to run a seed with only some of its parts.
 type variant struct {
 	parts         []string // The run has only these parts.
-	line          string   // The run interrupts only this line. If it is empty, the seed picks the lines.
+	onlyLine      string   // The run interrupts only this line. If it is empty, the seed picks the lines.
 	timing        uint64   // Each value gives the goroutines another order.
 	maxInterrupts int      // The run has at most this many interrupts. Zero means no limit.
 }
@@ -23,8 +23,9 @@ type variant struct {
 // flags returns the flags that make a child run the variant.
 func (v variant) flags() []string {
 	parts := slices.Clone(v.parts)
-	if v.line != "" && slices.Contains(parts, interruptsPart) {
-		parts = append(parts, linePrefix+v.line)
+	hasInterrupts := slices.Contains(parts, interruptsPart) // Shrinking may have turned them off since it chose the line.
+	if v.onlyLine != "" && hasInterrupts {
+		parts = append(parts, linePrefix+v.onlyLine)
 	}
 	only := cmp.Or(strings.Join(parts, ","), noParts)
 	flags := []string{"-only=" + only, fmt.Sprint("-timing=", v.timing)}
@@ -34,35 +35,38 @@ func (v variant) flags() []string {
 	return flags
 }
 
-// trial is the result of a child process. Its variant has only the parts that the run reached before it ended.
+// trial is one finished run of a seed in a child process.
 type trial struct {
-	history.Result
-	variant
+	history.Result // The result has the run's violations, with the gravest first.
+	variant        // The variant has only the parts that the run reached before it ended.
+
 	// lastInterrupt is the last interrupt that the child has reported. A child reports only some of them.
 	lastInterrupt interrupt
 }
 
 // rerunFlags returns the flags with which a user repeats the run. They name an interrupted line by its site number,
 // which stays valid after an edit has moved the line.
-func (r trial) rerunFlags() []string {
-	v := r.variant
-	if v.line != "" && r.wasInterrupted() {
-		v.line = ""
-		v.parts = append(slices.Clone(v.parts), sitePart(r.lastInterrupt.SiteNumber))
+func (t trial) rerunFlags() []string {
+	v := t.variant
+	if v.onlyLine != "" && t.wasInterrupted() {
+		// All interrupts were at that one line, so the last interrupt has the number of its site.
+		v.onlyLine = ""
+		v.parts = append(slices.Clone(v.parts), sitePart(t.lastInterrupt.SiteNumber))
 	}
 	return v.flags()
 }
 
-func (r trial) wasInterrupted() bool { return r.lastInterrupt.Number > 0 }
+// wasInterrupted reports whether the run has had any interrupt. A child always reports its first.
+func (t trial) wasInterrupted() bool { return t.lastInterrupt.Number > 0 }
 
 // hasHung reports whether the parent had to abort the child.
-func (r trial) hasHung() bool {
-	return slices.ContainsFunc(r.Violations, func(v history.Violation) bool { return v.Summary == hangSummary })
+func (t trial) hasHung() bool {
+	return slices.ContainsFunc(t.Violations, func(v history.Violation) bool { return v.Summary == hangSummary })
 }
 
-// hasDrawnFault reports whether the run has had any fault after the cluster formed.
-func (r trial) hasDrawnFault() bool {
-	return slices.ContainsFunc(r.parts, func(part string) bool {
+// hadFaultAfterBootstrap reports whether the run has had a fault, apart from the storm while the cluster formed.
+func (t trial) hadFaultAfterBootstrap() bool {
+	return slices.ContainsFunc(t.parts, func(part string) bool {
 		return strings.HasPrefix(part, faultPrefix) && part != bootstrapStormPart
 	})
 }

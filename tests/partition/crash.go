@@ -1,0 +1,69 @@
+package partition
+
+import (
+	"cmp"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"dbdb/tests/partition/cluster"
+	"dbdb/tests/partition/history"
+	"dbdb/tests/verdict"
+)
+
+// This file makes a result from the output of a child process that has crashed or hung while it ran a seed. All nodes
+// of a seed share that process, so one node's panic ends the run before the child can write its result file.
+
+// deadlock matches the crashes with which synctest and the seeded runtime end a run whose goroutines wait forever.
+var deadlock = regexp.MustCompile(`^(panic|fatal error): deadlock: `)
+
+// describeCrash turns the output of a child that gave no verdict into a violation. A panic is a wrong result, while a
+// deadlock or an unexplained exit is a lack of progress.
+func describeCrash(output string, exit *os.ProcessState) history.Violation {
+	v := history.Violation{
+		Kind:      verdict.NoProgress,
+		Guarantee: history.Stability,
+		Summary:   "the run ended without a verdict: " + exit.String(),
+	}
+	// Go prints a line such as "panic: boom", and then the stacks. The nodes' logs come before that line.
+	if match := cluster.CrashLine.FindStringIndex(output); match != nil {
+		begin, end := match[0], match[1]
+		v.Summary = output[begin:end]
+		v.Stacks = strings.TrimSpace(output[end:])
+		output = output[:begin]
+		if !deadlock.MatchString(v.Summary) {
+			v.Kind = verdict.WrongResult
+		}
+	}
+	var testOutput string
+	for line := range strings.Lines(output) {
+		if cluster.LogTime.MatchString(line) {
+			v.Logs = append(v.Logs, strings.TrimSpace(line))
+		} else {
+			testOutput += line
+		}
+	}
+	const maxLogLines = 100
+	v.Logs = history.LastOf(v.Logs, maxLogLines)
+	// Without stacks, the test's own output is the best clue.
+	v.Stacks = cmp.Or(v.Stacks, strings.TrimSpace(testOutput))
+	return v
+}
+
+// faultLine matches the line with which a fault begins in a node's log, and captures the fault's name.
+var faultLine = regexp.MustCompile(`FAULT: begin of: ([^"]*)`)
+
+// reconstruct fills in what the missing result file would have said. wholeWorld is the configuration that the seed has
+// drawn, and violations are those that the child announced before it crashed.
+func (t *trial) reconstruct(wholeWorld cluster.World, violations []history.Violation, output string) {
+	for _, v := range violations {
+		t.Add(v)
+	}
+	// The flag -only may have reduced the world. The child has announced each part that it kept.
+	wasKept := func(part string) bool { return slices.Contains(t.parts, part) }
+	t.World = reduceWorld(wholeWorld, wasKept).Setup()
+	for _, match := range faultLine.FindAllStringSubmatch(output, -1) {
+		t.Faults = append(t.Faults, history.Span{Name: match[1]})
+	}
+}
