@@ -19,18 +19,18 @@ import (
 const (
 	// minOperations is how many writes, and how many reads, must succeed. With fewer, a pass would mean little.
 	minOperations = 50
-	// checkLimit bounds one search by Porcupine, which can take exponential time.
-	checkLimit = 20 * time.Second
+	// searchTimeout bounds one search by Porcupine, which can take exponential time.
+	searchTimeout = 20 * time.Second
 )
 
-// register specifies one key: a read returns the value of the latest write. Its state is the key's value, which is
-// empty at first. Porcupine's interface is untyped.
-var register = porcupine.Model{
-	Init: func() any { return "" },
+// registerModel tells Porcupine how one key must behave: a read returns the value of the latest write. The state is the
+// key's value. Porcupine's interface is untyped, and its input is always an operation.
+var registerModel = porcupine.Model{
+	Init: func() any { return noValue },
 	Step: func(state, input, _ any) (isLegal bool, next any) {
 		op := input.(operation)
 		isLegal = op.isWrite || op.value == state
-		return isLegal, op.value
+		return isLegal, op.value // A write sets the value, and a legal read has the value that was there.
 	},
 }
 
@@ -41,15 +41,15 @@ func (j *judge) checkHistory() {
 		byKey[op.key] = append(byKey[op.key], op)
 	}
 	for _, key := range slices.Sorted(maps.Keys(byKey)) {
-		j.checkKey(key, informative(byKey[key]))
+		j.checkKey(key, relevantOperations(byKey[key]))
 	}
 	if len(j.result.Violations) == 0 {
 		j.checkEnoughSucceeded()
 	}
 }
 
-// checkEnoughSucceeded keeps a store from passing by refusing most requests. The final reads of the keys that were
-// written once do not count, because no fault and no write overlapped them.
+// checkEnoughSucceeded keeps a store from passing by refusing most requests. The final reads of the write-once keys
+// do not count, because no fault and no write overlapped them.
 func (j *judge) checkEnoughSucceeded() {
 	var writes, reads int
 	for _, op := range j.ops {
@@ -58,41 +58,41 @@ func (j *judge) checkEnoughSucceeded() {
 		}
 		if op.isWrite {
 			writes++
-		} else if !isOnceKey(op.key) {
+		} else if !isWriteOnceKey(op.key) {
 			reads++
 		}
 	}
 	if min(writes, reads) < minOperations {
 		summary := fmt.Sprintf("only %d writes and %d reads have succeeded, but a verdict needs %d of each",
 			writes, reads, minOperations)
-		j.violate(verdict.NoProgress, history.Progress, summary)
+		j.reportViolation(verdict.NoProgress, history.Progress, summary)
 	}
 }
 
-// checkKey judges the operations on one key. If the key was written once and read at the end, a wrong read means that
-// the store has lost a write.
+// checkKey judges the operations on one key, and records either a violation or the number of checked operations. A
+// write-once key (see clients.go) is read only after all faults, so a wrong read of it means that a write is lost.
 func (j *judge) checkKey(key string, ops []operation) {
 	guarantee, problem := history.Linearizability, "no order of these operations explains the reads of %s"
-	if isOnceKey(key) {
+	if isWriteOnceKey(key) {
 		guarantee, problem = history.Durability, "an acknowledged write of %s is lost"
 	}
-	result := check(ops)
+	result := runPorcupine(ops)
 	switch result {
 	case porcupine.Ok:
 		j.result.Checked[guarantee] += len(ops)
 	case porcupine.Unknown:
 		summary := fmt.Sprintf("the check of %s has timed out after %v, so there is no verdict on its reads",
-			key, checkLimit)
-		j.violate(verdict.NoProgress, history.Progress, summary)
+			key, searchTimeout)
+		j.reportViolation(verdict.NoProgress, history.Progress, summary)
 	case porcupine.Illegal:
-		j.violate(verdict.WrongResult, guarantee, fmt.Sprintf(problem, key), shrink(ops)...)
+		j.reportViolation(verdict.WrongResult, guarantee, fmt.Sprintf(problem, key), shrink(ops)...)
 	}
 }
 
-// informative returns the operations that can affect the verdict, in the order of their calls. It leaves out failed
-// reads, and writes with an unknown outcome whose value nobody has read. Such a write may never have taken effect, so
-// it cannot make a history wrong, but it would double the orders that Porcupine must try.
-func informative(ops []operation) []operation {
+// relevantOperations returns the operations that can affect the verdict, in the order of their calls. It leaves out
+// failed reads, and writes with an unknown outcome whose value nobody has read. Such a write may never have taken
+// effect, so it cannot make a history wrong, but it would double the orders that Porcupine must try.
+func relevantOperations(ops []operation) []operation {
 	wasRead := map[string]bool{}
 	for _, op := range ops {
 		if !op.isWrite && op.succeeded() {
@@ -107,8 +107,8 @@ func informative(ops []operation) []operation {
 	return ops
 }
 
-// check asks Porcupine whether the operations on one key are linearizable.
-func check(ops []operation) porcupine.CheckResult {
+// runPorcupine asks Porcupine whether the operations on one key are linearizable.
+func runPorcupine(ops []operation) porcupine.CheckResult {
 	calls := make([]porcupine.Operation, len(ops))
 	for k, op := range ops {
 		calls[k] = porcupine.Operation{Input: op, Call: int64(op.Call), Return: int64(op.Return)}
@@ -116,7 +116,7 @@ func check(ops []operation) porcupine.CheckResult {
 			calls[k].Return = int64(history.Never) // The write may take effect at any later time.
 		}
 	}
-	return porcupine.CheckOperationsTimeout(register, calls, checkLimit)
+	return porcupine.CheckOperationsTimeout(registerModel, calls, searchTimeout)
 }
 
 // shrink returns a few operations of a wrong history that are still wrong. It tries to drop ever smaller blocks of
@@ -126,24 +126,25 @@ func shrink(ops []operation) []operation {
 		end := len(ops)
 		for end > 0 {
 			begin := max(end-size, 0)
-			rest := without(ops, begin, end)
-			if check(rest) == porcupine.Illegal {
+			rest := withoutBlock(ops, begin, end)
+			if runPorcupine(rest) == porcupine.Illegal {
 				ops = rest
 			}
-			end = min(begin, len(ops))
+			end = min(begin, len(ops)) // Dropped reads may have come from before the block.
 		}
 	}
 	return ops
 }
 
-// without drops ops[from:to]. It also drops the reads of the dropped writes, which would wrongly seem impossible.
-func without(ops []operation, from, to int) []operation {
-	isDropped := map[string]bool{}
+// withoutBlock drops ops[from:to]. It also drops the reads of the values that the block has written. Without their
+// writes, those reads would be violations for which the store is not to blame.
+func withoutBlock(ops []operation, from, to int) []operation {
+	isDroppedValue := map[string]bool{}
 	for _, op := range ops[from:to] {
 		if op.isWrite {
-			isDropped[op.value] = true
+			isDroppedValue[op.value] = true
 		}
 	}
 	rest := slices.Concat(ops[:from], ops[to:])
-	return slices.DeleteFunc(rest, func(op operation) bool { return !op.isWrite && isDropped[op.value] })
+	return slices.DeleteFunc(rest, func(op operation) bool { return !op.isWrite && isDroppedValue[op.value] })
 }

@@ -15,8 +15,8 @@ import (
 // These tests give the judge's checker made-up histories, and expect it to find exactly the wrong ones.
 
 const (
-	hotKey  = "hot"
-	onceKey = oncePrefix // The judge writes such a key once, and reads it at the end.
+	hotKey       = "hot"
+	writeOnceKey = writeOncePrefix // The judge writes such a key once, and reads it at the end.
 )
 
 // script builds a history in which each operation ends before the next begins.
@@ -89,8 +89,8 @@ func TestStaleReadIsShownWithOnlyItsTwoWrites(t *testing.T) {
 
 func TestLostWriteViolatesDurability(t *testing.T) {
 	histories := map[string]script{
-		"lost set":    enoughForAVerdict().set(onceKey, "a").get(onceKey, noValue),
-		"lost delete": enoughForAVerdict().set(onceKey, "a").set(onceKey, noValue).get(onceKey, "a"),
+		"lost set":    enoughForAVerdict().set(writeOnceKey, "a").get(writeOnceKey, noValue),
+		"lost delete": enoughForAVerdict().set(writeOnceKey, "a").set(writeOnceKey, noValue).get(writeOnceKey, "a"),
 	}
 	for name, s := range histories {
 		found := s.violations()

@@ -31,7 +31,7 @@ func writesOfARun(t *testing.T) []operation {
 	for round := range 100 {
 		j.writeNext(firstNode, round)
 	}
-	j.awaitAcknowledgment("-without-node1")
+	j.writeUntilAcknowledged("-without-node1")
 	return j.ops
 }
 
@@ -49,20 +49,20 @@ func TestRunsShareNoKey(t *testing.T) {
 
 func TestRunHasThreeHotKeysAndSetsTheOthersOnce(t *testing.T) {
 	hotKeys := map[string]bool{}
-	onceKeys := map[string]bool{}
+	writeOnceKeys := map[string]bool{}
 
 	for _, op := range writesOfARun(t) {
 		isSet := op.value != noValue
-		if !isOnceKey(op.key) {
+		if !isWriteOnceKey(op.key) {
 			hotKeys[op.key] = true
 		} else if isSet {
-			assert.False(t, onceKeys[op.key], "%s is set twice", op.key)
-			onceKeys[op.key] = true
+			assert.False(t, writeOnceKeys[op.key], "%s is set twice", op.key)
+			writeOnceKeys[op.key] = true
 		}
 	}
 
 	assert.Len(t, hotKeys, 3)
-	assert.NotEmpty(t, onceKeys)
+	assert.NotEmpty(t, writeOnceKeys)
 }
 
 // README.md promises plain keys and values, so that a store need not decode escapes in JSON or in a URL.

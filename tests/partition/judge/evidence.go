@@ -5,7 +5,6 @@ import (
 	"slices"
 	"sort"
 	"strings"
-	"syscall"
 	"time"
 
 	"dbdb/tests/partition/history"
@@ -13,26 +12,26 @@ import (
 )
 
 // This file collects what helps the program's author to understand a violation: the fault of that time, what the nodes
-// printed around it, and their stacks if they made no progress.
+// printed around it, and their stacks if they made no progress (see stacks.go).
 
-// These limits keep the report small enough to open.
-const (
-	contextLines  = 750  // The report has this many lines before and after each time of interest.
-	maxStackLines = 3000 // The report has this many lines of each node's stacks.
-)
+// contextLines is how many lines of output the report has before and after each time of interest. The limit keeps the
+// report small enough to open.
+const contextLines = 750
 
 // addEvidence adds the faults and the output that surround a violation.
 func (j *judge) addEvidence(v *history.Violation) {
+	// The focus is the time at which the reader should look, and event says what happened then.
 	focus, event := v.At, "the violation"
-	// The read that reveals a lost write comes after all faults, so the time of that write says more.
-	isLoss := v.Guarantee == history.Durability && len(v.Ops) > 1
-	if isLoss {
-		lostWrite := v.Ops[len(v.Ops)-2] // The last operation is the read.
-		focus, event = lostWrite.Return, "the acknowledgment"
+	// The evidence for a lost write ends with that write, and the read that has missed it. The read comes after all
+	// faults, so the time of the write says more.
+	isLostWrite := v.Guarantee == history.Durability && len(v.Ops) > 1
+	if isLostWrite {
+		write := v.Ops[len(v.Ops)-2]
+		focus, event = write.Return, "the acknowledgment"
 	}
 
 	v.Faults = []string{fmt.Sprintf("Fault at the time of %s: %s", event, j.result.FaultAt(focus))}
-	if isLoss {
+	if isLostWrite {
 		v.Faults = append(v.Faults,
 			"The key was read only at the end, so any later fault may have lost it, such as a kill of all nodes")
 	}
@@ -54,7 +53,8 @@ func (j *judge) addOutput(v *history.Violation, focus time.Duration) {
 	for _, op := range v.LastOps() {
 		times = append(times, op.Call)
 	}
-	for _, line := range around(j.output.all(), times) {
+	lines := linesAround(j.output.all(), times)
+	for _, line := range lines {
 		if line.at <= focus {
 			v.Logs = append(v.Logs, line.String())
 		} else {
@@ -72,7 +72,7 @@ func (j *judge) faultsEndedBefore(at time.Duration) (names []string) {
 	return names
 }
 
-// beginOfLatestFault returns 0 if no fault had begun at the given time.
+// beginOfLatestFault returns when the last fault up to the given time began, or 0 if there was none.
 func (j *judge) beginOfLatestFault(at time.Duration) (begin time.Duration) {
 	for _, f := range j.result.Faults {
 		if f.From <= at {
@@ -82,10 +82,10 @@ func (j *judge) beginOfLatestFault(at time.Duration) (begin time.Duration) {
 	return begin
 }
 
-// around returns the lines near the given times, the judge's own lines, and the last line. A notice stands in for each
-// stretch of other lines.
-func around(lines []outputLine, times []time.Duration) (kept []outputLine) {
-	var centers []int
+// linesAround returns the lines near the given times, and the judge's own lines. A notice stands in for each stretch of
+// other lines. The last line stays too, so that the last stretch also gets its notice.
+func linesAround(lines []outputLine, times []time.Duration) (kept []outputLine) {
+	var centers []int // For each time, this has the index of the first line from that time on.
 	for _, at := range times {
 		center := sort.Search(len(lines), func(k int) bool { return lines[k].at >= at })
 		centers = append(centers, center)
@@ -107,39 +107,4 @@ func around(lines []outputLine, times []time.Duration) (kept []outputLine) {
 		kept = append(kept, line)
 	}
 	return kept
-}
-
-const stacksIntroduction = "The judge has sent SIGQUIT. " +
-	"For what the nodes then printed, see \"The complete stacks\" in the report.\n" +
-	"Go and Java print their stacks. Python needs faulthandler.register(signal.SIGQUIT)."
-
-// askForStacks sends SIGQUIT, at which Go and Java print where each thread waits. That is the only trace of a deadlock.
-// It asks all nodes, because the victim of an earlier fault may have been stuck ever since.
-func (j *judge) askForStacks() {
-	const timeToPrint = time.Second
-	from := j.now()
-	j.output.add(judgeLine(from, "send SIGQUIT to all running nodes"))
-	j.isQuitting.Store(true)
-	j.signal(syscall.SIGQUIT, allNodes...)
-	j.resume(allNodes...) // A paused node could not handle the signal.
-	time.Sleep(timeToPrint)
-	j.stacks = stacksIntroduction
-	for _, n := range allNodes {
-		j.stacks += "\n\n" + j.stacksOf(n, from)
-	}
-}
-
-// stacksOf returns what a node has printed since it got SIGQUIT, or says why there is nothing.
-func (j *judge) stacksOf(n int, signaled time.Duration) string {
-	name := history.NodeName(n)
-	lines := j.output.since(signaled, name)
-	switch {
-	case j.nodes[n].isDown():
-		return name + " was down."
-	case len(lines) == 0:
-		return name + " has printed nothing."
-	case len(lines) > maxStackLines:
-		lines = append(lines[:maxStackLines], droppedText(len(lines)-maxStackLines))
-	}
-	return strings.Join(lines, "\n")
 }

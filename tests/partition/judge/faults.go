@@ -13,14 +13,14 @@ import (
 )
 
 const (
-	// holdTime is how long a long fault continues once the majority serves. A deposed leader has this time to give a
-	// wrong response.
+	// holdTime is how long a long fault continues once the majority serves. If the victim was the leader, it has this
+	// time to give a stale response.
 	holdTime = 2 * time.Second
-	// restTime lets a node catch up after a long fault.
-	restTime = time.Second
-	// shortTime is the length of a short fault. It is enough for most elections, but less than requestLimit, so the
+	// catchUpTime lets a node catch up after a long fault.
+	catchUpTime = time.Second
+	// shortFaultTime is the length of a short fault. It is enough for most elections, but less than requestLimit, so the
 	// clients of the old leader are still waiting when the fault ends.
-	shortTime = time.Second
+	shortFaultTime = time.Second
 )
 
 // fault is a way to break some nodes, with the way to repair them.
@@ -53,17 +53,17 @@ func (j *judge) injectFaults() {
 	j.injectLong(kill, "kill all nodes", allNodes...)
 }
 
-// inject calls run, records that time as a fault, and then expects the cluster to serve. After a violation, it does
-// nothing.
-func (j *judge) inject(name string, victims []int, run func()) {
+// inject is the frame of every fault. It calls breakAndRepair, records the duration of that call as a fault, and then
+// expects the cluster to serve. After a violation, inject does nothing.
+func (j *judge) inject(name string, victims []int, breakAndRepair func()) {
 	if j.ctx.Err() != nil {
 		return
 	}
 	j.announce(name)
 	from := j.now()
-	run()
+	breakAndRepair()
 	j.result.Faults = append(j.result.Faults, history.Span{Name: name, Nodes: victims, From: from, To: j.now()})
-	j.awaitService(allNodes, "the cluster does not serve after the fault")
+	j.expectService(allNodes, "the cluster does not serve after the fault")
 }
 
 // injectLong checks that the cluster works without the victims. It keeps up the fault until the other nodes have
@@ -71,41 +71,44 @@ func (j *judge) inject(name string, victims []int, run func()) {
 func (j *judge) injectLong(f fault, name string, victims ...int) {
 	j.inject(name, victims, func() {
 		f.begin(victims...)
-		if healthy := except(victims...); len(healthy) > 0 {
+		if healthy := allNodesExcept(victims...); len(healthy) > 0 {
 			problem := "the majority does not serve"
-			if len(j.result.Faults) == 0 { // Until now, node1 could have served alone.
+			// The first fault isolates node1. Until then, node1 could have served without the others.
+			isFirstFault := len(j.result.Faults) == 0
+			if isFirstFault {
 				problem = "node2 and node3 have not joined, or they cannot elect a leader"
 			}
-			j.awaitService(healthy, problem)
+			j.expectService(healthy, problem)
 			j.sleep(holdTime)
 		}
 		j.announce("    that fault ends")
 		f.end(victims...)
 	})
-	j.sleep(restTime)
+	j.sleep(catchUpTime)
 }
 
 // injectShort ends a fault while requests to the victim are still in flight, which finds bugs that a long fault hides.
-// By the end of a long fault, a deposed leader's clients have given up, and a snapshot may repair that leader's log.
+// By the end of a long fault, a deposed leader's clients have given up, so they cannot get a wrong response. And a
+// snapshot may then replace that leader's log, so that its conflicting entries do no harm.
 func (j *judge) injectShort(f fault, victim int) {
 	j.inject("briefly "+f.name+" "+history.NodeName(victim), []int{victim}, func() {
 		f.begin(victim)
-		j.sleep(shortTime)
+		j.sleep(shortFaultTime)
 		j.announce("    that fault ends")
 		f.end(victim)
 	})
 }
 
 // restartWithout checks that an acknowledged write is on a majority's disks. It kills all nodes right after an
-// acknowledgment, so a node that responds before it saves loses the write. It then restarts all but one node. The node
-// that the previous call has left down returns with an old log, and must not win the election.
+// acknowledgment, so a node that responds before it saves loses the write. It then restarts all but the absent
+// node, which stays down until the next fault. That node then returns with an old log, and must not win the election.
 func (j *judge) restartWithout(absent int) {
 	name := history.NodeName(absent)
 	j.inject("kill all nodes right after a write, and restart all but "+name, allNodes, func() {
-		j.awaitAcknowledgment("-without-" + name)
+		j.writeUntilAcknowledged("-without-" + name)
 		j.kill(allNodes...)
-		j.startWithout(except(absent), []int{absent})
-		j.awaitService(allNodes, "the restarted nodes do not serve")
+		j.startWithout(allNodesExcept(absent), []int{absent})
+		j.expectService(allNodes, "the restarted nodes do not serve")
 	})
 }
 
@@ -115,14 +118,13 @@ func (j *judge) resume(victims ...int) { j.signal(syscall.SIGCONT, victims...) }
 // isolate cuts the links between the victims and the other nodes. Clients still reach every node.
 func (j *judge) isolate(victims ...int) {
 	links := cluster.NewLinks(Nodes)
-	links.Separate(victims, except(victims...))
+	links.Separate(victims, allNodesExcept(victims...))
 	j.network.SetLinks(links)
 }
 
 // reconnect restores all links.
 func (j *judge) reconnect(...int) { j.network.SetLinks(nil) }
 
-// except returns all nodes but the given nodes.
-func except(nodes ...int) []int {
+func allNodesExcept(nodes ...int) []int {
 	return slices.DeleteFunc(slices.Clone(allNodes), func(n int) bool { return slices.Contains(nodes, n) })
 }

@@ -5,11 +5,13 @@
 //
 //   - faults.go: the faults, in their order.
 //   - nodes.go: starting and killing the processes.
+//   - exits.go: a process that ends by itself.
 //   - clients.go: the clients, and the keys that they use.
 //   - requests.go: one read or write over HTTP.
 //   - check.go: the verdict on the responses.
 //   - output.go: what the nodes print.
 //   - evidence.go: what the report shows of a violation.
+//   - stacks.go: the nodes' stacks, after a lack of progress.
 package judge
 
 import (
@@ -41,7 +43,12 @@ const (
 	requestLimit = 2 * time.Second  // A client waits this long for a response.
 )
 
-const pollInterval = 20 * time.Millisecond
+const (
+	// faultFreeTime passes before the first fault, so that a store that is wrong even without faults shows that.
+	faultFreeTime = 2 * time.Second
+	// pollInterval is the pause between two tests of a condition that the judge waits for.
+	pollInterval = 20 * time.Millisecond
+)
 
 // judge has the state of one run.
 type judge struct {
@@ -50,16 +57,18 @@ type judge struct {
 	begin        time.Time
 	nodes        [Nodes]node
 	keySuffix    string // keySuffix makes the keys fresh, because a store may have kept the data of an earlier run.
-	output       output
-	isQuitting   atomic.Bool // isQuitting is set once the judge sends SIGQUIT, so the nodes may exit.
-	stacks       string      // The nodes have printed this after SIGQUIT.
 
-	// ctx ends with the first violation or refusal. The remaining steps of Run then return without waiting.
+	output      output      // output has what the nodes have printed.
+	hasSentQuit atomic.Bool // hasSentQuit is set once the judge sends SIGQUIT, so the nodes may exit.
+	stacks      string      // The nodes have printed this after SIGQUIT.
+
+	// ctx ends with the first violation, or when the program cannot be started. The remaining steps of Run then return
+	// without waiting, so Run need not check for failure after each of them.
 	ctx    context.Context
 	cancel context.CancelFunc
 
-	mu     sync.Mutex // mu guards the fields below against the clients and the goroutines that wait for processes.
-	ops    []operation
+	mu     sync.Mutex  // mu guards the fields below against the clients and the goroutines that wait for processes.
+	ops    []operation // ops has the clients' operations, in the order in which they have ended.
 	result history.Result
 }
 
@@ -69,13 +78,13 @@ func Run(network cluster.Backend, program, dir string) history.Result {
 	j := newJudge(network, program, dir)
 	j.formCluster()
 	stopClients := j.startClients()
-	j.awaitService(allNodes, "no cluster has formed")
-	j.sleep(holdTime) // A store that is wrong even without faults shows that now.
+	j.expectService(allNodes, "no cluster has formed")
+	j.sleep(faultFreeTime)
 	j.injectFaults()
 	stopClients()
-	j.readKeysWrittenOnce()
+	j.readWriteOnceKeys()
 	j.kill(allNodes...)
-	if j.result.Refusal != "" {
+	if j.result.Refusal != "" { // The program could not be started, so there is nothing to judge.
 		return j.result
 	}
 	j.checkHistory()
@@ -84,7 +93,8 @@ func Run(network cluster.Backend, program, dir string) history.Result {
 
 func newJudge(network cluster.Backend, program, dir string) *judge {
 	j := &judge{network: network, program: program, dir: dir, begin: time.Now()}
-	j.keySuffix = fmt.Sprintf("_%06x", rand.IntN(1<<24))
+	const suffixCount = 1 << 24 // Six hexadecimal digits allow this many suffixes.
+	j.keySuffix = fmt.Sprintf("_%06x", rand.IntN(suffixCount))
 	j.ctx, j.cancel = context.WithCancel(context.Background())
 	j.result = history.Result{
 		Backend: history.ProcessesBackend,
@@ -98,7 +108,8 @@ func newJudge(network cluster.Backend, program, dir string) *judge {
 // formCluster gives each node time to join before the next node starts.
 func (j *judge) formCluster() {
 	for _, n := range allNodes {
-		if j.nodes[n].isDown() { // The node is up already if an earlier node has needed it.
+		// The node is already up if an earlier node could not listen without it.
+		if j.nodes[n].isDown() {
 			j.announce("start " + history.NodeName(n))
 			laterNodes := allNodes[n+1:]
 			j.startWithout([]int{n}, laterNodes)
@@ -110,11 +121,12 @@ func (j *judge) formCluster() {
 // now returns the time since the run began.
 func (j *judge) now() time.Duration { return time.Since(j.begin) }
 
-// announce shows a step of the judge on the terminal, and among the nodes' output in the report.
-func (j *judge) announce(step string) {
+// announce says what the judge does next, on the terminal and among the nodes' output in the report. Once the run has
+// ended, announce says nothing.
+func (j *judge) announce(action string) {
 	if j.ctx.Err() == nil {
-		fmt.Fprintf(os.Stderr, "%5.1f s: %s\n", j.now().Seconds(), step)
-		j.output.add(judgeLine(j.now(), step))
+		fmt.Fprintf(os.Stderr, "%5.1f s: %s\n", j.now().Seconds(), action)
+		j.output.add(judgeLine(j.now(), action))
 	}
 }
 
@@ -141,36 +153,37 @@ func (j *judge) poll(limit time.Duration, isDone func() bool) bool {
 	return false
 }
 
-// await waits for a condition. If the limit passes first, it reports that the run makes no progress.
-func (j *judge) await(limit time.Duration, guarantee, problem string, isDone func() bool) {
+// expectWithin waits for a condition. If the limit passes first, it reports the problem as a lack of progress, which
+// ends the run.
+func (j *judge) expectWithin(limit time.Duration, guarantee, problem string, isDone func() bool) {
 	wasInTime := j.poll(limit, isDone)
 	if !wasInTime && j.ctx.Err() == nil {
-		j.violate(verdict.NoProgress, guarantee, problem)
+		j.reportViolation(verdict.NoProgress, guarantee, problem)
 		j.askForStacks() // Ask at once, because the end of the current fault could free a stuck node.
 	}
 }
 
-// violate records a violation, and ends the run. A wrong result is dated by the last operation of its evidence. A lack
-// of progress has no such operations, so it shows what each client has tried last.
-func (j *judge) violate(kind verdict.Kind, guarantee, summary string, evidence ...operation) {
+// reportViolation records a violation, and ends the run. The evidence is the operations that prove the violation.
+func (j *judge) reportViolation(kind verdict.Kind, guarantee, summary string, evidence ...operation) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	v := history.Violation{Kind: kind, Guarantee: guarantee, Summary: summary, At: j.now()}
-	if kind == verdict.NoProgress {
+	if kind == verdict.NoProgress { // No operation proves a lack of progress, so show what each client has tried last.
 		evidence = latestOfEachClient(j.ops)
 	}
 	for _, op := range evidence {
 		v.Ops = append(v.Ops, op.Op)
 	}
 	if kind == verdict.WrongResult && len(evidence) > 0 {
+		// The history is checked only after all faults, but the report needs the time of the wrong response.
 		v.At = evidence[len(evidence)-1].Return
 	}
 	j.result.Add(v)
 	j.cancel()
 }
 
-// refuse ends the run without a verdict.
-func (j *judge) refuse(reason string) {
+// endWithoutVerdict ends a run in which the program could not be started. The user gets only the reason.
+func (j *judge) endWithoutVerdict(reason string) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.result.Refusal = reason
@@ -186,7 +199,7 @@ func (j *judge) finish() history.Result {
 		samples[k].Op = op.Op
 	}
 	r.Buckets = history.Summarize(samples, r.Duration)
-	r.Checked[history.Stability] = len(j.ops)
+	r.Checked[history.Stability] = len(j.ops) // Each request counts as a check that no node crashes.
 	for k := range r.Violations {
 		j.addEvidence(&r.Violations[k])
 	}

@@ -12,21 +12,21 @@ import (
 // This file keeps what the nodes print, line by line and with times, so that the report can show it.
 //
 // A program that prints in a loop must not fill the judge's memory. But keeping only the latest lines would not do,
-// because the judge learns only at the end when a violation has happened. So each stream has an allowance of bytes
-// for each second of the run.
+// because the judge checks the responses only at the end, and then needs the lines from the time of the violation. So
+// each node's stdout and stderr have an allowance of bytes for each second of the run.
 
 const (
-	maxBytesPerSecond = 512 << 10
-	maxLineBytes      = 1000 // The rest of a longer line is dropped.
-	lineOverhead      = 40   // A line takes this many bytes of memory besides its text.
+	maxBytesPerSecond = 512 << 10 // This is the allowance.
+	maxLineBytes      = 1000      // The rest of a longer line is dropped.
+	lineOverhead      = 40        // A line takes this many bytes of memory besides its text.
 )
 
 // judgeSource is the source of the judge's own lines. A node's lines have a source such as "node1 stdout".
 const judgeSource = "JUDGE"
 
-// outputLine is a line that a node has printed, or a step of the judge.
+// outputLine is a line that a node has printed, or a line in which the judge says what it does.
 type outputLine struct {
-	at           time.Duration
+	at           time.Duration // at is the time since the run began.
 	source, text string
 }
 
@@ -60,7 +60,8 @@ type keptLines struct {
 	dropped int // This many older lines did not fit.
 }
 
-// add records a line. If its second is full, the oldest lines go, because a program's last lines say why it has ended.
+// add records a line. If that exceeds the allowance, add drops the oldest lines of the same source and second, because
+// a program's last lines say why it has ended.
 func (o *output) add(line outputLine) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -96,6 +97,7 @@ func (o *output) all() (lines []outputLine) {
 	return lines
 }
 
+// droppedText is the notice that stands in for lines that the report does not have.
 func droppedText(count int) string {
 	return fmt.Sprintf("[the judge has dropped %d lines here]", count)
 }
@@ -113,7 +115,7 @@ func (o *output) since(from time.Duration, node string) (lines []string) {
 // stream is the io.Writer for a node's stdout or stderr. It assembles lines, which a program may write in pieces.
 type stream struct {
 	judge *judge
-	name  string
+	name  string // name is the source of the stream's lines.
 	line  []byte // line is the unfinished line.
 }
 

@@ -17,7 +17,7 @@ import (
 // operation is a request with its response.
 type operation struct {
 	history.Op
-	node    int
+	node    int // The request went to this node.
 	isWrite bool
 	key     string
 	value   string // value is the value that was written or read.
@@ -28,7 +28,8 @@ const noValue = ""
 
 func (op operation) succeeded() bool { return op.Outcome == history.Succeeded }
 
-// httpClient follows no redirect. It reuses no connection, because Go may repeat a request on a reused connection.
+// httpClient follows no redirect, as README.md promises. It reuses no connection, because Go may repeat a
+// request on a reused connection, and the checker assumes that each write is sent once.
 var httpClient = &http.Client{
 	Timeout:       requestLimit,
 	Transport:     &http.Transport{DisableKeepAlives: true},
@@ -60,24 +61,26 @@ func (j *judge) write(n int, key, value string) operation {
 func (j *judge) read(n int, key string) operation {
 	op := j.newOperation(n, key)
 	op.Text = "get " + key
-	killEdgesBefore := j.nodes[n].killEdges.Load()
+	sequenceBefore := j.nodes[n].killSequence.Load() // This counter changes when a kill begins or ends.
 	url := "http://" + j.network.Addr(n) + "/get?key=" + key
 	resp := readResponse(httpClient.Get(url))
 	if resp.status != http.StatusOK {
 		return j.record(op, history.Failed, " → "+resp.description)
 	}
-	if value, ok := parseValue(resp.body); ok {
+	value, isWellFormed := parseValue(resp.body)
+	if isWellFormed {
 		op.value = value
 		return j.record(op, history.Succeeded, fmt.Sprintf(" → %q", value))
 	}
 
 	op = j.record(op, history.Failed, " → "+resp.description)
-	// The judge's own signals can cut a response short. Without a Content-Length, that looks like malformed JSON.
-	overlapsKill := isDuringKill(killEdgesBefore) || j.nodes[n].killEdges.Load() != killEdgesBefore
-	if !overlapsKill && !j.isQuitting.Load() {
+	// The judge's own SIGKILL or SIGQUIT can cut a response short. Without a Content-Length, that looks like malformed
+	// JSON, but the store is not to blame.
+	overlapsKill := isDuringKill(sequenceBefore) || j.nodes[n].killSequence.Load() != sequenceBefore
+	if !overlapsKill && !j.hasSentQuit.Load() {
 		summary := history.NodeName(n) + " responds to a read with malformed JSON. " +
 			`Status 200 needs a body such as {"data":"23"} or {"data":""}`
-		j.violate(verdict.WrongResult, history.Stability, summary, op)
+		j.reportViolation(verdict.WrongResult, history.Stability, summary, op)
 	}
 	return op
 }
@@ -102,7 +105,8 @@ type response struct {
 	description string // The report shows this text if the operation did not succeed.
 }
 
-// readResponse takes the results of a call of httpClient.
+// readResponse reads the body of a response, or describes why there is none. It takes the results of httpClient.Get
+// or httpClient.Post.
 func readResponse(resp *http.Response, err error) response {
 	if os.IsTimeout(err) {
 		return response{description: fmt.Sprint("no response within ", requestLimit)}
@@ -120,12 +124,13 @@ func readResponse(resp *http.Response, err error) response {
 	return response{status: resp.StatusCode, body: body, description: description}
 }
 
-// newOperation returns an operation that is called now.
+// newOperation returns an operation whose request is about to be sent to node n.
 func (j *judge) newOperation(n int, key string) operation {
-	return operation{Op: history.Op{Client: "client of " + history.NodeName(n), Call: j.now()}, node: n, key: key}
+	client := "client of " + history.NodeName(n)
+	return operation{Op: history.Op{Client: client, Call: j.now()}, node: n, key: key}
 }
 
-// record adds an operation that returns now to the history.
+// record completes an operation that has just ended, and adds it to the operations that check.go judges.
 func (j *judge) record(op operation, outcome history.Outcome, responseText string) operation {
 	op.Return = j.now()
 	op.Outcome = outcome
