@@ -19,7 +19,7 @@ var reportHTML string
 
 var reportTemplate = template.Must(template.New("report").Funcs(templateFuncs).Parse(reportHTML))
 
-// templateFuncs are the functions that report.html calls.
+// templateFuncs are the functions that report.html calls, by the names that it uses.
 var templateFuncs = template.FuncMap{
 	"verdict":       history.Result.Verdict,
 	"failed":        history.Result.Failed,
@@ -30,8 +30,11 @@ var templateFuncs = template.FuncMap{
 	"shortStack":    ShortStack,
 	"foldRepeats":   foldRepeats,
 	"seconds":       formatSeconds,
-	"isNever":       func(d time.Duration) bool { return d == history.Never },
+	"isNever":       isNever,
 }
+
+// isNever reports whether an operation's time of return says that it has never returned.
+func isNever(returned time.Duration) bool { return returned == history.Never }
 
 func formatSeconds(d time.Duration) string { return fmt.Sprintf("%.3f", d.Seconds()) }
 

@@ -11,7 +11,7 @@ import (
 )
 
 // This file combines the results of all stages of make partition into one verdict. The terminal's summary and the HTML
-// page both take their conclusions from here, so they always agree.
+// page both take their conclusions from here, so they always agree. doc.go defines stage, tally and finding.
 
 // Report is all that make partition has found.
 type Report struct {
@@ -32,9 +32,12 @@ func (r Report) tallies() []verdict.Tally {
 	return tallies
 }
 
-// Failed reports whether there is a finding of any kind, or something was not exercised.
+// Failed reports whether make partition must fail. Besides a finding of any kind, it fails if a backend has not
+// exercised all that it should, or if the test has printed an error of its own.
 func (r Report) Failed() bool {
-	return r.HasTestFailed || verdict.Gravest(r.Core...) != nil || slices.ContainsFunc(r.Results, history.Result.Failed)
+	hasCoreFailed := verdict.Gravest(r.Core...) != nil
+	hasBackendFailed := slices.ContainsFunc(r.Results, history.Result.Failed)
+	return r.HasTestFailed || hasCoreFailed || hasBackendFailed
 }
 
 // Headline is the verdict in one line. It names the gravest kind of finding, if there is one.
@@ -60,7 +63,7 @@ func (r Report) Scope() string {
 	processes := "On real processes, nothing ran.\n"
 	for _, result := range r.Results {
 		switch {
-		case result.Program != "":
+		case result.Program != "": // The judge has run another store, and this is the only result.
 			lines := append(slices.Clone(result.Notes), limitsOfJudge)
 			return strings.Join(lines, "\n")
 		case result.Backend == history.ProcessesBackend:
@@ -74,14 +77,16 @@ func (r Report) Scope() string {
 	return virtual + processes
 }
 
+// limitsOfJudge keeps the author of another store from reading too much into a pass.
 const limitsOfJudge = "The judge sees only responses, and never cuts the power. " +
 	"So it cannot find a missing fsync, for example.\n"
 
-// assumedElectionTicks is the election timeout from which DESIGN.md derives the time limits.
+// assumedElectionTicks is the election timeout of package raft for which the suite's time limits were chosen.
 const assumedElectionTicks = 20
 
-// electionHint warns a student who has changed the election timeout to the given ticks that the suite's time limits
-// no longer fit. It returns "" if the timeout is unchanged, or cannot explain a finding of this kind.
+// electionHint returns a warning for a student who has changed the election timeout, because the suite's time limits
+// then no longer fit. ticks is the current timeout. The hint is empty if the timeout is unchanged, or if a finding of
+// this kind does not depend on time limits.
 func electionHint(kind verdict.Kind, ticks int) string {
 	dependsOnTime := kind == verdict.NoProgress || kind == verdict.Slower
 	if !dependsOnTime || ticks == assumedElectionTicks {
@@ -91,8 +96,8 @@ func electionHint(kind verdict.Kind, ticks int) string {
 		ticks, assumedElectionTicks)
 }
 
-// CoreEvidence returns the output of the core's stage that has the gravest finding, or "" if no such stage has it.
-// The core wins a tie with the suite, because its evidence names the broken rule of Raft.
+// CoreEvidence returns the output of the stage with the gravest finding, if that stage has checked the core. Otherwise
+// it returns "". The core wins a tie with the suite, because its evidence names the broken rule of Raft.
 func (r Report) CoreEvidence() string { return verdict.Evidence(r.tallies()...) }
 
 // GravestFirst returns the results in the order of their findings' gravity. Results without a finding come last.
@@ -101,7 +106,7 @@ func (r Report) GravestFirst() []history.Result {
 		if found := result.Finding(); found != nil {
 			return int(found.Kind) // A graver kind has a lower number.
 		}
-		return len(verdict.Kinds)
+		return len(verdict.Kinds) // This is above the number of every kind.
 	}
 	byRank := func(a, b history.Result) int { return rank(a) - rank(b) }
 	return slices.SortedStableFunc(slices.Values(r.Results), byRank)

@@ -21,12 +21,13 @@ func ShortStack(stacks string) (short string) {
 		return ""
 	}
 	goroutines := strings.Split(stacks, "\n\n")
-	first := slices.IndexFunc(goroutines, ownFrame.MatchString)
+	first := slices.IndexFunc(goroutines, dbdbFrame.MatchString)
 	if first < 0 {
 		return goroutines[0] + "\n"
 	}
 	const maxFrames = 12
-	for _, f := range ownFrames(goroutines[first], maxFrames) {
+	frames := dbdbFrames(goroutines[first], maxFrames)
+	for _, f := range frames {
 		short += fmt.Sprintf("    %-24s %s\n", f.place, f.function)
 	}
 	return short + mutexWaiters(goroutines[first+1:])
@@ -35,11 +36,11 @@ func ShortStack(stacks string) (short string) {
 // mutexWaiters lists the distinct places at which goroutines wait for a mutex. In a deadlock, they include the
 // other half of the cycle.
 func mutexWaiters(goroutines []string) (list string) {
-	const waiterAndCaller = 2
+	const framesPerWaiter = 2 // These are the function that waits, and its caller.
 	for _, stack := range goroutines {
 		header, _, _ := strings.Cut(stack, "\n")
 		waitsForMutex := strings.Contains(header, "Mutex.")
-		frames := ownFrames(stack, waiterAndCaller)
+		frames := dbdbFrames(stack, framesPerWaiter)
 		if !waitsForMutex || len(frames) == 0 {
 			continue
 		}
@@ -61,12 +62,13 @@ type frame struct {
 	place    string // such as rules.go:125
 }
 
-// ownFrame matches a frame of dbdb, and captures its function and its place.
-var ownFrame = regexp.MustCompile(`(?m)^dbdb/(\S+)\(.*\n\t.*/(\S+\.go:\d+)`)
+// dbdbFrame matches the two lines of a frame of dbdb, as in the example at the top of this file. It captures the
+// function from the first line, and the place from the second.
+var dbdbFrame = regexp.MustCompile(`(?m)^dbdb/(\S+)\(.*\n\t.*/(\S+\.go:\d+)`)
 
-// ownFrames returns dbdb's innermost frames in one goroutine's stack, up to the limit.
-func ownFrames(stack string, limit int) (frames []frame) {
-	for _, match := range ownFrame.FindAllStringSubmatch(stack, limit) {
+// dbdbFrames returns dbdb's innermost frames in one goroutine's stack, up to the limit.
+func dbdbFrames(stack string, limit int) (frames []frame) {
+	for _, match := range dbdbFrame.FindAllStringSubmatch(stack, limit) {
 		frames = append(frames, frame{function: match[1], place: match[2]})
 	}
 	return frames

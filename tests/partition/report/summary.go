@@ -22,6 +22,7 @@ func (r Report) PrintSummary(out io.Writer) {
 	if evidence := r.CoreEvidence(); evidence != "" {
 		fmt.Fprintf(out, "\n%s", evidence)
 	}
+	// If the core and the suite have equally grave findings, both are shown.
 	gravest := r.GravestFirst()[0]
 	if found := gravest.Finding(); found != nil && !r.hasGraverInCore(found.Kind) {
 		printFailure(out, gravest)
@@ -38,8 +39,8 @@ func (r Report) hasGraverInCore(kind verdict.Kind) bool {
 // printGuarantees prints a row for each guarantee, and a column for each backend. If the suite has ended early, it
 // prints only the guarantees that failed, because the others were not checked in full.
 func (r Report) printGuarantees(out io.Writer) {
-	const columnGap = 3
-	table := tabwriter.NewWriter(out, 0, 0, columnGap, ' ', 0)
+	const minWidth, tabWidth, columnGap, noFlags = 0, 0, 3, 0
+	table := tabwriter.NewWriter(out, minWidth, tabWidth, columnGap, ' ', noFlags)
 	header := "guarantee"
 	for _, result := range r.Results {
 		header += "\t" + result.Title()
@@ -62,7 +63,8 @@ func (r Report) printGuarantees(out io.Writer) {
 	_ = table.Flush() // As with the other prints, a failed write has nowhere to be reported.
 }
 
-// printMissedLimits lists the limits of dbdb that bursts of requests should have reached in so many seeds, but did not.
+// printMissedLimits lists the limits of dbdb that no seed has reached, although there were enough seeds for the bursts
+// of requests to reach them all. The code that enforces such a limit has not been tested.
 func printMissedLimits(out io.Writer, r history.Result) {
 	if len(r.MissedLimits()) == 0 {
 		return
@@ -76,23 +78,17 @@ func printMissedLimits(out io.Writer, r history.Result) {
 
 // printFailure prints a run's configuration, its gravest violation, any clues to the cause, and how to repeat the run.
 func printFailure(out io.Writer, r history.Result) {
-	v := r.Violations[0]
+	gravest, others := r.Violations[0], r.Violations[1:]
 	fmt.Fprintf(out, "\nWorld: %v\n%s\n", r.World, r.Circumstances())
 	fmt.Fprintln(out)
-	printViolation(out, r, v)
-	fmt.Fprint(out, ShortStack(v.Stacks))
+	printViolation(out, r, gravest)
+	fmt.Fprint(out, ShortStack(gravest.Stacks))
 	if len(r.NodeStates) > 0 {
 		states := strings.Join(r.NodeStates, "\n    ")
 		fmt.Fprintf(out, "The nodes, when the lack of progress was noticed:\n    %s\n", states)
 	}
-	for _, later := range r.Violations[1:] {
-		// The judge of another store shows all violations. For dbdb, only a crash is added, and the page has the rest.
-		isCrash := later.At == history.Never
-		if r.Program != "" {
-			printViolation(out, r, later)
-		} else if isCrash {
-			fmt.Fprintf(out, "The run then ended with: %s\n%s", later.Summary, ShortStack(later.Stacks))
-		}
+	for _, v := range others {
+		printOtherViolation(out, r, v)
 	}
 	if r.Race != nil {
 		fmt.Fprintln(out, r.Race)
@@ -103,7 +99,20 @@ func printFailure(out io.Writer, r history.Result) {
 	fmt.Fprintf(out, "Rerun: %s\n", r.Rerun)
 }
 
-// printViolation prints a violation with the last operations of its evidence.
+// printOtherViolation prints a violation besides the gravest. For another store, the terminal shows all violations. For
+// dbdb, it shows only a crash, and leaves the rest to the HTML page.
+func printOtherViolation(out io.Writer, r history.Result, v history.Violation) {
+	isOtherStore := r.Program != ""
+	isCrash := v.At == history.Never // A crash gets this time so that it comes after all else.
+	switch {
+	case isOtherStore:
+		printViolation(out, r, v)
+	case isCrash:
+		fmt.Fprintf(out, "The run then ended with: %s\n%s", v.Summary, ShortStack(v.Stacks))
+	}
+}
+
+// printViolation prints a violation with the last operations that prove it, and any remarks on the faults of that time.
 func printViolation(out io.Writer, r history.Result, v history.Violation) {
 	fmt.Fprintf(out, "%s is violated (%s): %s\n", v.Guarantee, r.Name(), v.Summary)
 	if omitted := len(v.Ops) - history.MaxPrintedOps; omitted > 0 {
