@@ -3,12 +3,13 @@
 // In a testing/synctest bubble, time is deterministic, but Go's runtime still makes random choices: which goroutine
 // runs next, which case a select takes, and in which order a map is visited. This command writes a build overlay
 // that draws them from the seed, and that lets the suite interrupt goroutines where they synchronize. The overlay
-// consists of edited copies of Go's files, so the installed files stay as they are. It also lets a seed shrink some
-// of dbdb's sizes.
+// consists of edited copies of Go's files, so the installed files stay as they are. It also lets a seed make some of
+// dbdb's data structures smaller.
 //
 // A choice must repeat between runs, but still vary between nodes. A constant would hide a state machine that is not
-// deterministic. tests/partition/determinism_test.go checks both properties. One choice varies less than in Go: a
-// goroutine's loops over one map have the same order until some goroutine starts or wakes up.
+// deterministic. tests/partition/determinism_test.go checks both properties. One choice varies less than in Go: if
+// a goroutine loops over the same map twice, it gets the same order unless some goroutine has started or woken up in
+// between.
 //
 // Run the command in the project's root:
 //
@@ -49,6 +50,7 @@ func main() {
 	}
 }
 
+// run builds the binary that the first argument names. A second argument is the path of a further overlay.
 func run(args []string) error {
 	binary, err := filepath.Abs(args[0])
 	if err != nil {
@@ -66,8 +68,8 @@ func overlayDir(binary string) string { return filepath.Join(filepath.Dir(binary
 
 // buildWithFallback builds the suite with the seeded runtime if possible, and otherwise with Go's own runtime.
 func buildWithFallback(binary string) error {
-	obstacle := buildExact(binary, noOverlay)
-	if obstacle == nil {
+	exactErr := buildExact(binary, noOverlay)
+	if exactErr == nil {
 		return nil
 	}
 	// Remove the overlay that does not work, so that a debugger does not use it either.
@@ -78,7 +80,7 @@ func buildWithFallback(binary string) error {
 	if err != nil {
 		return err // The code does not compile, so the overlay is not to blame.
 	}
-	fmt.Fprintln(os.Stderr, "Exact replay is not available:", obstacle)
+	fmt.Fprintln(os.Stderr, "Exact replay is not available:", exactErr)
 	fmt.Fprintln(os.Stderr, "Continuing without it: a seed selects the same faults, but timing varies.",
 		"No goroutine is interrupted, and no failure is shrunk.")
 	return nil
@@ -134,15 +136,17 @@ func checkSeedRepeats(binary string) error {
 	return nil
 }
 
-// hashOfRun runs one seed, and returns the line with its hash. A panic or a hang leaves no hash, so hashOfRun then
-// returns the last log line, which must repeat too.
+// hashOfRun runs one seed, and returns the line with the hash of its network traffic. A panic or a hang leaves no hash,
+// so hashOfRun then returns the last log line, which must repeat too. Without either, it returns "".
 func hashOfRun(binary string) (last string) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, binary, "-test.run=^TestSeed$", "-test.v", "-seed=1", "-report="+os.DevNull)
 	output, _ := cmd.Output() // The seed may fail because of a bug in dbdb, which is for the suite to report.
 	for line := range strings.Lines(string(output)) {
-		if strings.HasPrefix(line, "History:") || strings.HasPrefix(line, "time=") {
+		hasHash := strings.HasPrefix(line, "History:")
+		isLogLine := strings.HasPrefix(line, "time=")
+		if hasHash || isLogLine {
 			last = strings.TrimSpace(line)
 		}
 	}

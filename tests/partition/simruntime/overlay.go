@@ -32,6 +32,7 @@ type overlaySpec struct {
 	withSizes bool   // withSizes is set if the edits of sizes.go apply too.
 }
 
+// noOverlay is the base of an overlay that applies directly to the files on disk.
 const noOverlay = ""
 
 // overlayFile is the format of an overlay. Replace maps the path of a source file to the path of its replacement.
@@ -48,9 +49,7 @@ func (s overlaySpec) write() (path string, err error) {
 	}
 	overlay := overlayFile{Replace: map[string]string{}}
 	for file, text := range texts {
-		// With the suffix .go, the copies would be a package of this module.
-		folder := filepath.Base(filepath.Dir(file))
-		replacement := filepath.Join(s.dir, folder+"-"+filepath.Base(file)+".txt")
+		replacement := filepath.Join(s.dir, nameOfCopy(file))
 		if err := os.WriteFile(replacement, []byte(text), 0o644); err != nil {
 			return "", err
 		}
@@ -62,6 +61,13 @@ func (s overlaySpec) write() (path string, err error) {
 	}
 	path = filepath.Join(s.dir, "overlay.json")
 	return path, os.WriteFile(path, encoded, 0o644)
+}
+
+// nameOfCopy returns "runtime-proc.go.txt" for runtime/proc.go. The folder tells files of the same name apart. The
+// suffix keeps the go command from taking the copies for a package of this module.
+func nameOfCopy(file string) string {
+	folder := filepath.Base(filepath.Dir(file))
+	return folder + "-" + filepath.Base(file) + ".txt"
 }
 
 // editedSources returns the text of every file in the overlay. The working directory must be the project's root.
@@ -81,7 +87,8 @@ func (s overlaySpec) editedSources() (sources, error) {
 			return nil, err
 		}
 	}
-	for _, e := range slices.Concat(commonEdits, releaseEdits[s.release]) {
+	goEdits := slices.Concat(commonEdits, releaseEdits[s.release])
+	for _, e := range goEdits {
 		if err := e.apply(goSource, texts); err != nil {
 			return nil, fmt.Errorf("this version of Go: %w", err)
 		}

@@ -14,9 +14,9 @@ import (
 // These tests check how edits are applied, and to which toolchain. The parent package tests the resulting runtime.
 
 func TestOnlyASupportedReleaseIsUsed(t *testing.T) {
-	assert.NoError(t, checkGo("go1.26.8"))
-	assert.NoError(t, checkGo("go1.27.0"))
-	assert.ErrorContains(t, checkGo("go1.28.0"), "it needs go1.26 or go1.27, and this is go1.28.0")
+	assert.NoError(t, checkSupported("go1.26.8"))
+	assert.NoError(t, checkSupported("go1.27.0"))
+	assert.ErrorContains(t, checkSupported("go1.28.0"), "it needs go1.26 or go1.27, and this is go1.28.0")
 }
 
 // An overlay cannot name files in the module cache, so a downloaded toolchain gets a link. After an upgrade, the link

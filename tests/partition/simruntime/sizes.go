@@ -2,8 +2,8 @@ package main
 
 import "path/filepath"
 
-// This file lets a seed shrink some of dbdb's own sizes. A seed's store has only a few hundred keys. With the real
-// sizes, its tree would hardly ever merge two nodes, and its snapshot would fit into one chunk.
+// This file lets a seed make some of dbdb's data structures smaller. A seed's store has only a few hundred keys. With the
+// real sizes, its tree would hardly ever merge two nodes, and its snapshot would fit into one chunk.
 //
 // The sizes are constants, so the overlay turns them into variables. dbdb itself thus needs no setting that only a
 // test would use.
@@ -28,11 +28,13 @@ var sizeEdits = []edit{
 	{"kvstore/tree.go", "minItems = ", "usualMinItems = "},
 	{"kvstore/tree.go", "maxItems = 2*minItems", "usualMaxItems = 2*usualMinItems"},
 
-	// The store buffers its latest changes, and a new leader takes over the TTLs in portions.
+	// The store buffers its latest changes.
 	{"kvstore/changes.go", "maxBufferedCommands = ", "usualBufferedCommands = "},
+
+	// A new leader takes over the TTLs in portions, one portion per tick.
 	{"kvstore/expiry.go", "maxInheritedPerTick = ", "usualInheritedPerTick = "},
 
-	// Raft applies and sends entries in batches.
+	// Raft applies and sends entries in batches. While smallBatchLimit is 0, cmp.Or skips it and takes the default.
 	{"raft/raft.go", "maxApplyBytes = ", "usualApplyBytes = "},
 	{"raft/settings.go", "cmp.Or(c.MaxBatchBytes, ", "cmp.Or(c.MaxBatchBytes, smallBatchLimit, "},
 

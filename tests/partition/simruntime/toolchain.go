@@ -14,16 +14,16 @@ import (
 
 // This file finds the Go toolchain whose files the overlay replaces, checks that the edits support it, and runs it.
 
-// findGo returns the release and the root folder of the toolchain that the go command uses. It also creates dir, which
-// may get a link to that toolchain.
+// findGo returns the release and the root folder of the toolchain that the go command uses. It fails if the edits do not
+// support that release. It also creates dir, the overlay's folder, in which outsideModuleCache may put a link.
 func findGo(dir string) (release, goroot string, err error) {
 	settings, err := runGo(nil, "env", "GOVERSION", "GOROOT", "GOMODCACHE")
 	if err != nil {
 		return "", "", err
 	}
-	lines := strings.Split(settings, "\n")
+	lines := strings.Split(settings, "\n") // go env prints one value per line, in the order of its arguments.
 	version, goroot, moduleCache := lines[0], lines[1], lines[2]
-	if err := checkGo(version); err != nil {
+	if err := checkSupported(version); err != nil {
 		return "", "", err
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -33,11 +33,13 @@ func findGo(dir string) (release, goroot string, err error) {
 	return releaseOf(version), goroot, err
 }
 
-// releaseOf returns "go1.26" for "go1.26.8".
-func releaseOf(version string) string { return regexp.MustCompile(`^go\d+\.\d+`).FindString(version) }
+var releasePattern = regexp.MustCompile(`^go\d+\.\d+`)
 
-// checkGo returns an error unless edits.go has the edits for this version's release.
-func checkGo(version string) error {
+// releaseOf returns "go1.26" for "go1.26.8".
+func releaseOf(version string) string { return releasePattern.FindString(version) }
+
+// checkSupported returns an error unless edits.go has the edits for this version's release.
+func checkSupported(version string) error {
 	if releaseEdits[releaseOf(version)] == nil {
 		supportedGo := strings.Join(slices.Sorted(maps.Keys(releaseEdits)), " or ")
 		return fmt.Errorf("it needs %s, and this is %s", supportedGo, version)
@@ -48,10 +50,12 @@ func checkGo(version string) error {
 // outsideModuleCache returns a path to goroot that an overlay may name. The go command keeps a downloaded toolchain
 // in the module cache, and rejects an overlay for any path there, so such a toolchain gets a symbolic link in dir.
 func outsideModuleCache(goroot, moduleCache, dir string) (string, error) {
-	if !strings.HasPrefix(goroot, filepath.Clean(moduleCache)+string(filepath.Separator)) {
+	cachePrefix := filepath.Clean(moduleCache) + string(filepath.Separator)
+	if !strings.HasPrefix(goroot, cachePrefix) {
 		return goroot, nil
 	}
 	link := filepath.Join(dir, "_goroot") // The underscore hides the link from the pattern "./...".
+	// An earlier build may have left a link to another toolchain.
 	if err := os.RemoveAll(link); err != nil {
 		return "", err
 	}
