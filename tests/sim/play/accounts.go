@@ -9,7 +9,10 @@ import (
 )
 
 // This file writes accounts. An account is a sentence for the web UI that says what a server did and why, for an
-// event that decides an election, a commit or a truncation. The web UI puts the server's name in front of it.
+// event that decides an election, a commit or a truncation. The web UI puts the server's name in front of it:
+//
+//	n1 wins term 2: a majority, at least 2 of 3, has voted for it
+//	n1 wins term 2, although only 1 of 3 voters voted for it in this term, which is no majority
 //
 // The Raft code may be faulty, so each function first checks the rule's conditions against the witness's record
 // (witness.go). A condition that does not hold is an objection. An account states its objections, after the word
@@ -86,22 +89,23 @@ func (w *witness) accountOfCampaign(n sim.ServerState) string {
 	// A pre-vote or a leadership transfer also starts an election.
 	previous := w.lastRules[n.Number]
 	hasTimedOut := previous == raft.RuleTimeout || previous == raft.RuleElectionFailed
-	start := choose(hasTimedOut, "times out", "becomes a candidate")
+	opening := choose(hasTimedOut, "times out", "becomes a candidate")
 	if string(n.Vote) != n.Name {
-		return although(fmt.Sprintf("%s, and campaigns in term %d", start, n.Term), "it has not voted for itself")
+		return although(fmt.Sprintf("%s, and campaigns in term %d", opening, n.Term), "it has not voted for itself")
 	}
-	action := fmt.Sprintf("%s, votes for itself in term %d, and requests votes", start, n.Term)
-	if isOnlyVoter(n) || n.Slow { // On a slow disk, the requests wait until the vote is durable.
-		action = fmt.Sprintf("%s, and votes for itself in term %d", start, n.Term)
+	action := fmt.Sprintf("%s, votes for itself in term %d, and requests votes", opening, n.Term)
+	// An only voter has nobody to ask. On a slow disk, the requests may have to wait until the vote is durable.
+	if isOnlyVoter(n) || n.Slow {
+		action = fmt.Sprintf("%s, and votes for itself in term %d", opening, n.Term)
 	}
-	return although(action, w.secondVote(n, n.Name, n.Term)...)
+	return although(action, w.objectToSecondVote(n, n.Name, n.Term)...)
 }
 
 // accountOfVote checks the conditions of RequestVote. It compares the voter's log with the last entry that the
 // request names, because the candidate's log may have changed since.
 func (w *witness) accountOfVote(e raft.Event, cause arrival) string {
 	voter, term := cause.before, cause.message.Term
-	objections := w.secondVote(voter, string(e.Peer), term)
+	objections := w.objectToSecondVote(voter, string(e.Peer), term)
 	if term < voter.Term {
 		objections = append(objections, staleRequest(term, voter.Term))
 	}
@@ -114,13 +118,15 @@ func (w *witness) accountOfVote(e raft.Event, cause arrival) string {
 	return justify("votes for "+string(e.Peer), reason, objections)
 }
 
-// secondVote objects if the voter has given its vote of a term to another candidate. A vote that still waits for the
-// disk counts as long as the voter remembers it.
-func (w *witness) secondVote(voter sim.ServerState, candidate string, term raft.Term) (objections []string) {
+// objectToSecondVote objects if the voter has given its vote of a term to another candidate. A vote binds the voter
+// once the voter has told another server. Until then, a crash may rightly erase the vote, so the vote counts only
+// while the voter remembers it.
+func (w *witness) objectToSecondVote(voter sim.ServerState, candidate string, term raft.Term) []string {
 	for _, v := range w.votes {
 		isRemembered := string(voter.Vote) == v.candidate && voter.Term == v.term
 		isBinding := v.isSent || isRemembered
-		if isBinding && v.voter == voter.Name && v.term == term && v.candidate != candidate {
+		isForRival := v.voter == voter.Name && v.term == term && v.candidate != candidate
+		if isBinding && isForRival {
 			return []string{fmt.Sprintf("it has already voted for %s in term %d", v.candidate, term)}
 		}
 	}
@@ -181,7 +187,7 @@ func (w *witness) accountOfTruncation(e raft.Event, n sim.ServerState, request s
 	if len(writes) > 0 {
 		action += ", including " + strings.Join(writes, ", ")
 	}
-	leaderLog, isKnown := w.leaderLogs[reign{request.Peer.Name, request.Term}]
+	leaderLog, isKnown := w.leaderLogs[leaderTerm{leader: request.Peer.Name, term: request.Term}]
 	if !isKnown {
 		return action
 	}
@@ -190,7 +196,7 @@ func (w *witness) accountOfTruncation(e raft.Event, n sim.ServerState, request s
 		objections = append(objections, staleRequest(request.Term, n.Term))
 	}
 	switch termAt(leaderLog, e.Index) {
-	case e.Of:
+	case e.Of: // This is the term of the first deleted entry.
 		objections = append(objections, fmt.Sprintf("the leader’s log has the same entry %d@%d", e.Index, e.Of))
 	case noEntry:
 		objections = append(objections, "the leader has sent no entry that conflicts with them")

@@ -1,12 +1,14 @@
 package play
 
 import (
+	"dbdb/raft"
 	"dbdb/tests/sim"
 	"dbdb/tests/simdisk"
 )
 
 // This file turns the arguments of each command into an action on a sim.Stage. commands.go describes the
 // commands. A parser reads all arguments before it returns the action, so an invalid command changes nothing.
+// It need not look for errors, because a method of words panics if an argument is invalid (parse.go).
 
 // --- Syntax that several commands share ---
 
@@ -44,11 +46,7 @@ func aboutPeer(do func(s *sim.Stage, at, peer int)) syntax {
 func onMessages(do func(s *sim.Stage, which sim.Select) (selected int)) syntax {
 	return syntax{filtersForm + " [one or nth=2]", func(w *words) action {
 		which := w.filters()
-		if w.flag("one") {
-			which.Nth = 1
-		} else {
-			which.Nth = w.filterNumber("nth")
-		}
+		which.Nth = w.nthMatch()
 		return func(s *sim.Stage) string {
 			selected := do(s, which)
 			if selected == 0 {
@@ -93,15 +91,17 @@ func parseReconnect(w *words) action {
 	})
 }
 
+// parseSlow parses a command such as "slow n1 log", which names the kinds of disk work that must wait.
 func parseSlow(w *words) action {
 	n := w.server()
 	isShortForm := w.isEmpty() // "slow n1" means "slow n1 log files".
-	log := w.flag("log") || isShortForm
-	files := w.flag("files") || isShortForm
-	own := w.flag("own")
-	return silent(func(s *sim.Stage) { s.Slow(n, log, files, own) })
+	stallsLog := w.flag("log") || isShortForm
+	stallsSnapshotFiles := w.flag("files") || isShortForm
+	stallsOwnSnapshots := w.flag("own")
+	return silent(func(s *sim.Stage) { s.Slow(n, stallsLog, stallsSnapshotFiles, stallsOwnSnapshots) })
 }
 
+// parseCrash parses a command such as "crash n1 keeping". The option says what becomes of unsynced writes.
 func parseCrash(w *words) action {
 	policy := simdisk.LoseUnsynced
 	switch {
@@ -113,14 +113,22 @@ func parseCrash(w *words) action {
 	return forServers(w.servers(), func(s *sim.Stage, n int) { s.Crash(n, policy) })
 }
 
+// parseSet parses a write such as "set n1 x=1 ttl=30" or "set n1 x=1 session=2 slot=0 seq=1".
 func parseSet(w *words) action {
 	n := w.server()
 	pair := w.next()
 	if len(pair.Vals) == 0 {
 		misuse("the key %q has no value", pair.Key)
 	}
-	request := w.request()
-	return silent(func(s *sim.Stage) { s.SetAs(n, request, pair.Key, joined(pair.Vals)) })
+	request := sim.Request{
+		TTL:     w.numberOption("ttl"),
+		Session: raft.Index(w.numberOption("session")),
+	}
+	if request.Session > 0 { // Without a session, these options stay unread, which makes the command invalid.
+		request.Slot = w.numberOption("slot")
+		request.Seq = uint64(w.numberOption("seq"))
+	}
+	return silent(func(s *sim.Stage) { s.SetAs(n, request, pair.Key, asText(pair.Vals)) })
 }
 
 func parseOpen(w *words) action {
@@ -128,6 +136,7 @@ func parseOpen(w *words) action {
 	return silent(func(s *sim.Stage) { s.Open(n) })
 }
 
+// parseTransfer parses a command such as "transfer to n2 at n1".
 func parseTransfer(w *words) action {
 	w.expect("to")
 	return aboutPeer((*sim.Stage).Transfer).parse(w)

@@ -14,8 +14,10 @@ import (
 //
 // The web UI sends the whole script after each click. A Camera keeps the cluster of the previous script, so if
 // a script extends the previous script, only the new commands run. A breakpoint in the Raft code is then hit
-// only by the new commands. A script also extends the previous script if it prolongs an idle last step, as
-// from "run 7" to "run 8", so that idle ticks need no steps of their own.
+// only by the new commands.
+//
+// While time passes and no server decides anything, the web UI does not append a command for each tick. It prolongs
+// the last command instead, as from "run 7" to "run 8". Such a script also extends the previous script.
 type Camera struct {
 	PromisesOnly bool // see Player.PromisesOnly
 
@@ -26,9 +28,11 @@ type Camera struct {
 	player  Player
 	witness witness
 	steps   []Step   // the steps that the player has executed, without their narration
-	events  []Event  // the events of the command that is running
-	why     []string // the explanations for the command that is running
-	writes  []string // the distinct writes in this cluster, such as x=1
+	writes  []string // the distinct writes so far, such as x=1, whose count gives the next write its value
+
+	// These fields collect the output of the command that is running.
+	events []Event
+	why    []string // see Step.Why
 }
 
 // Request is the web UI's request for a film.
@@ -36,7 +40,7 @@ type Request struct {
 	Script  string
 	First   int  // the index of the first step to return, because the web UI already has the earlier steps
 	IsLogs  bool // whether Script holds a student's typed logs instead, which package typedlogs answers
-	PlaysOn bool // whether to return the whole film of the method PlayOn instead
+	PlaysOn bool // whether the film continues after a failed check (see PlayOn); First is then ignored
 }
 
 // Film runs a script until it ends or a check fails. The text may be a file of tests/scripts, or just
@@ -102,21 +106,23 @@ func (c *Camera) isExtendedBy(scenes []scene) bool {
 
 // catchUp executes the part of a script that has not run yet, and records it in c.steps.
 func (c *Camera) catchUp(scenes []scene) {
+	const noTicksDone = 0
 	for k, scene := range scenes {
 		if k < len(c.steps) {
-			// Only a prolonged run can differ from its recorded step.
-			if recorded := c.steps[k].Command; recorded != scene.command {
+			recorded := c.steps[k].Command
+			if recorded != scene.command { // Only a prolonged "run" command can differ from its recorded step.
 				c.steps[k] = c.play(scene.command, ticksOf(recorded))
 			}
 			continue
 		}
-		if k > 0 && c.isOver() {
+		hasStarted := k > 0 // Before the first command, there is no cluster yet.
+		if hasStarted && c.isOver() {
 			return
 		}
-		if k > 0 && k == c.uncheckedFrom {
+		if hasStarted && k == c.uncheckedFrom {
 			c.player.Stage.StopChecks()
 		}
-		c.steps = append(c.steps, c.play(scene.command, 0))
+		c.steps = append(c.steps, c.play(scene.command, noTicksDone))
 	}
 }
 
@@ -124,15 +130,15 @@ func (c *Camera) catchUp(scenes []scene) {
 // check has failed.
 func (c *Camera) isOver() bool { return c.player.Stage == nil || c.player.failed() }
 
-// play executes a command and returns its Step. If the command is a prolonged run, ticksDone of its ticks
-// have already passed.
+// play executes a command and returns its Step. If the command is a prolonged "run", ticksDone of its
+// ticks have already passed.
 func (c *Camera) play(command string, ticksDone int) Step {
 	c.events = []Event{}
 	c.why = []string{}
 	output := ""
 	isRun := ticksOf(command) > 0 && c.player.Stage != nil
 	if isRun {
-		c.run(ticksOf(command) - ticksDone)
+		c.passTicks(ticksOf(command) - ticksDone)
 	} else {
 		output = c.player.Do(command)
 	}
@@ -146,7 +152,7 @@ func (c *Camera) play(command string, ticksDone int) Step {
 	step := newStep(command, c.events)
 	step.Idle = isRun && len(c.events) == 0
 	if HadNoEffect(output) {
-		step.Answer = strings.TrimSpace(strings.TrimPrefix(output, mistake))
+		step.Answer = strings.TrimSpace(strings.TrimPrefix(output, errorPrefix))
 	}
 	if c.player.Stage != nil {
 		step.describe(c.player.Stage)
@@ -184,9 +190,9 @@ func ticksOf(command string) int {
 	return ticks
 }
 
-// run lets ticks pass. It forgets the events of each tick in which only messages moved, so that the
+// passTicks lets time pass. It forgets the events of each tick in which only messages moved, so that the
 // heartbeats of an idle cluster do not pile up in the film.
-func (c *Camera) run(ticks int) {
+func (c *Camera) passTicks(ticks int) {
 	isDecision := func(e Event) bool { return e.ID == 0 } // Only the events of messages have an ID.
 	for range ticks {
 		before := len(c.events)
@@ -200,7 +206,7 @@ func (c *Camera) run(ticks int) {
 // watch records an event. It explains a rejection at once, because the server's state may change
 // again before the command ends.
 func (c *Camera) watch(e sim.StageEvent) {
-	c.events = append(c.events, c.witness.see(c.player.Stage, e))
+	c.events = append(c.events, c.witness.observe(c.player.Stage, e))
 	if !slices.Contains(rejections, e.Event.Rule) {
 		return
 	}

@@ -3,7 +3,12 @@ package play
 import "dbdb/tests/sim"
 
 // This file defines the script language. This comment is its reference, and the table below maps each
-// command to its parser in actions.go.
+// command to its parser in actions.go. Nothing happens without a command: no timer fires, and a message that
+// was sent stays in flight. For example, this script elects n1:
+//
+//	cluster 3
+//	timeout n1
+//	settle
 //
 // N and M stand for a server, such as n1, and "N…" for one or more servers. A command with a word that
 // this reference does not allow is rejected, and has no effect.
@@ -37,7 +42,7 @@ import "dbdb/tests/sim"
 //	tick N 5             advances one server's clock by five ticks of 10 ms
 //	run 5                lets five ticks pass for all servers; a message arrives after two ticks,
 //	                     and a request without a reply times out after ten
-//	suspect M at N       gives N the hint, true or false, that M's process has ended; with pre-vote,
+//	suspect M at N       tells N that M's process has ended, whether or not it has; with pre-vote,
 //	                     a follower of M shortens its election timeout
 //
 // Messages:
@@ -172,5 +177,5 @@ var commands = map[string]syntax{
 // queries are the commands that change nothing.
 var queries = []string{"logs", "status", "messages", "progress", "breakpoint"}
 
-// breakpoint does nothing. A debugger that breaks here stops at a script's command breakpoint.
+// breakpoint does nothing. A debugger that breaks here stops wherever a script has the command "breakpoint".
 func breakpoint(*sim.Stage) {}

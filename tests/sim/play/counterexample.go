@@ -35,9 +35,12 @@ func (s Script) Counterexample(origin string) string {
 	if f == nil {
 		return diagram
 	}
-	steps := len(s) - 1 // The command cluster does not count.
-	return fmt.Sprintf(counterexampleFormat,
-		steps, fileNameFor(f.Check), s.File(origin, f), s.Playground(), diagram, s.whereItFails(f))
+	steps := len(s) - 1 // The "cluster" command does not count.
+	fileName := fileNameFor(f.Check)
+	fileText := s.File(origin, f)
+	browserCommand := s.Playground()
+	details := s.whereItFails(f)
+	return fmt.Sprintf(counterexampleFormat, steps, fileName, fileText, browserCommand, diagram, details)
 }
 
 var nonAlphanumeric = regexp.MustCompile(`[^a-z0-9]+`)
@@ -58,8 +61,9 @@ func (s Script) File(origin string, f *sim.Failure) string {
 
 // Playground returns a shell command that opens the script in a browser, at the step before the last.
 func (s Script) Playground() string {
-	step := max(len(s)-2, 0)
-	address := fmt.Sprintf("#free/%d", step)
+	lastStep := len(s) - 1
+	// The address names the playground's mode for a user's own script, the step to show, and each command.
+	address := fmt.Sprintf("#free/%d", max(lastStep-1, 0))
 	for _, line := range s {
 		address += "/" + url.QueryEscape(line)
 	}
@@ -67,12 +71,13 @@ func (s Script) Playground() string {
 }
 
 // whereItFails points to the code behind a failure. It returns the failure's text after its first line, such as
-// the stack of a panic. If the script fails before recovery, it adds the last rules that the servers followed.
+// the stack of a panic. It also plays the script again, to add the last rules that the servers followed before
+// the failure. It adds no rules if the failure comes only in recovery, after the script's last command.
 func (s Script) whereItFails(f *sim.Failure) string {
 	const maxRules = 4
 	var rules []string
 	p := &Player{Watch: func(e sim.StageEvent) {
-		if e.Kind == sim.Transition {
+		if e.Kind == sim.Transition { // A server has followed one of Raft's rules.
 			rules = append(rules, fmt.Sprintf("  %v  raft/%s\n", e, e.Source))
 		}
 	}}

@@ -18,7 +18,8 @@ func (s Script) Draw(withRecovery bool) (diagram string, f *sim.Failure) {
 	return s.draw(&Player{}, withRecovery)
 }
 
-// DrawLanes is Draw with recovery, and with the option Player.PromisesOnly.
+// DrawLanes is like Draw with recovery. If promisesOnly is set, it skips the checks of rules inside a server
+// (see Player.PromisesOnly).
 func (s Script) DrawLanes(promisesOnly bool) (diagram string, f *sim.Failure) {
 	return s.draw(&Player{PromisesOnly: promisesOnly}, WithRecovery)
 }
@@ -27,28 +28,29 @@ func (s Script) draw(p *Player, withRecovery bool) (diagram string, f *sim.Failu
 	if !s.startsWithCluster() {
 		return noCluster + "\n", nil
 	}
-	d := &drawing{title: s[0]}
+	clusterCommand, commands := s[0], s[1:]
+	d := &drawing{title: clusterCommand}
 	p.Watch = d.watch
-	output := p.Do(s[0])
-	if p.Stage == nil { // The command cluster is invalid, and the output says why.
+	output := p.Do(clusterCommand)
+	if p.Stage == nil { // The "cluster" command is invalid, and the output says why.
 		return output + "\n", nil
 	}
 	text := Legend + "\n\n"
-	if strings.Contains(s[0], "term=") { // The script may have set initial logs, which the reader needs.
+	if strings.Contains(clusterCommand, "term=") { // The script may have set initial logs, which the reader needs.
 		text += p.Stage.Logs() + "\n"
 	}
-	for _, line := range s[1:] {
+	for _, line := range commands {
 		if p.failed() {
 			break
 		}
 		d.begin(line)
 		output := p.Do(line)
-		if strings.HasPrefix(output, mistake) {
-			d.flush()
-			d.add(Row{Text: output})
+		if strings.HasPrefix(output, errorPrefix) {
+			d.drawCommand()
+			d.addRow(Row{Text: output})
 		}
 	}
-	text += d.String() + "\n" + p.Stage.Logs()
+	text += d.finish() + "\n" + p.Stage.Logs()
 	failedInScript := p.failed()
 	f = p.end(withRecovery)
 	if f != nil {
@@ -66,32 +68,34 @@ F3 L3 C3 P3: follower, leader, candidate, pre-candidate of term 3, which does wh
 // drawing turns the commands of a script, and the events that they cause, into a Diagram.
 type drawing struct {
 	Diagram
-	title    string // the script's first command
-	pending  string // the current command, until it has its first row
-	commands int    // the number of commands so far, not counting the title
+	title        string // the script's first command
+	undrawn      string // the current command, or "" once it has a row
+	commandCount int    // the number of commands so far, not counting the title
 }
 
 // begin is called before each command but the first.
 func (d *drawing) begin(command string) {
-	d.flush()
-	d.commands++
-	d.pending = command
+	d.drawCommand()
+	d.commandCount++
+	d.undrawn = command
 }
 
-// flush draws the current command in a row of its own, unless the command has been drawn already.
-func (d *drawing) flush() {
-	if d.pending != "" {
-		d.add(Row{Text: d.pending})
+// drawCommand draws the current command in a row of its own, unless the command has been drawn already.
+func (d *drawing) drawCommand() {
+	if d.undrawn != "" {
+		d.addRow(Row{Text: d.undrawn})
 	}
 }
 
-// watch draws an event, and then updates the lane of its server. The events of the command cluster only
+// watch draws an event, and then updates the lane of its server. The events of the "cluster" command only
 // set up the lanes, and a failed check is reported below the diagram.
 func (d *drawing) watch(e sim.StageEvent) {
 	d.nameLane(e.At)
 	d.nameLane(e.Peer)
-	if d.commands > 0 && e.Kind != sim.Broken {
-		d.draw(e)
+	isSetup := d.commandCount == 0
+	isFailedCheck := e.Kind == sim.Broken
+	if !isSetup && !isFailedCheck {
+		d.drawEvent(e)
 	}
 	if e.At.Number == noServer {
 		return
@@ -120,17 +124,17 @@ func (d *drawing) nameLane(server sim.ServerRef) {
 	d.Lanes[server.Number-1].Name = server.Name
 }
 
-// draw adds the rows of an event. An arrow replaces the command that delivered or lost its message.
-func (d *drawing) draw(e sim.StageEvent) {
+// drawEvent adds the rows of an event. An arrow replaces the command that delivered or lost its message.
+func (d *drawing) drawEvent(e sim.StageEvent) {
 	switch e.Kind {
 	case sim.Received:
-		d.add(Row{From: e.Peer.Number, To: e.At.Number, Text: e.Label + " " + e.Text})
+		d.addRow(Row{From: e.Peer.Number, To: e.At.Number, Text: e.Label + " " + e.Text})
 		return
 	case sim.Lost:
-		d.add(Row{From: e.At.Number, To: e.Peer.Number, Lost: true, Text: e.Label + " " + e.Text})
+		d.addRow(Row{From: e.At.Number, To: e.Peer.Number, Lost: true, Text: e.Label + " " + e.Text})
 		return
 	}
-	d.flush()
+	d.drawCommand()
 	r := Row{At: e.At.Number, Text: e.Text}
 	switch e.Kind {
 	case sim.Sent:
@@ -150,7 +154,7 @@ func (d *drawing) draw(e sim.StageEvent) {
 	case sim.Started, sim.Told, sim.Noted:
 		r.Mark = MarkOther
 	}
-	d.add(r)
+	d.addRow(r)
 }
 
 // sentTo separates a message from the list of its receivers.
@@ -165,32 +169,35 @@ func (d *drawing) mergeWithRowAbove(e sim.StageEvent) bool {
 	above := &d.rows[len(d.rows)-1]
 	message, receivers, _ := strings.Cut(above.Text, sentTo)
 	isSameMessage := above.At == e.At.Number && above.Mark == MarkSent && message == e.Label+" "+e.Text
-	if !isSameMessage || slices.Contains(strings.Split(receivers, ", "), e.Peer.Name) {
+	isRepeated := slices.Contains(strings.Split(receivers, ", "), e.Peer.Name) // A second copy gets its own row.
+	if !isSameMessage || isRepeated {
 		return false
 	}
 	above.Text += ", " + e.Peer.Name
 	return true
 }
 
-// add adds a row. The first row of a command has the command's number in its margin.
-func (d *drawing) add(r Row) {
-	if d.pending != "" {
-		r.Margin = fmt.Sprintf("%3d", d.commands)
-		d.pending = ""
+// addRow adds a row, after which the current command counts as drawn. The first row of a command has the
+// command's number in its margin.
+func (d *drawing) addRow(r Row) {
+	if d.undrawn != "" {
+		r.Margin = fmt.Sprintf("%3d", d.commandCount)
+		d.undrawn = ""
 	}
 	d.Add(r)
 }
 
-// String returns the title and the diagram. Where three or more receivers of a message are all of the other
-// servers, it abbreviates their names to "all".
-func (d *drawing) String() string {
-	d.flush()
+// finish draws the last command if it has no row yet, and returns the title and the diagram. If a message goes to
+// all other servers, and their list is long, finish replaces the list with "all".
+func (d *drawing) finish() string {
+	const longList = 3
+	d.drawCommand()
 	otherServers := len(d.Lanes) - 1
 	for k := range d.rows {
 		r := &d.rows[k]
 		message, receivers, _ := strings.Cut(r.Text, sentTo)
 		receiverCount := strings.Count(receivers, ",") + 1
-		if r.Mark == MarkSent && receiverCount == otherServers && receiverCount >= 3 {
+		if r.Mark == MarkSent && receiverCount == otherServers && receiverCount >= longList {
 			r.Text = message + sentTo + "all"
 		}
 	}

@@ -16,6 +16,7 @@
 //     by themselves, and the cluster must become available again.
 //   - A film records the events and the resulting state for each command. The web UI in
 //     tests/study/playground draws films.
+//     A step is the part of a film that belongs to one command.
 //   - A schedule is a randomly generated script.
 //   - To shrink a failing script is to remove whatever its failure does not need.
 //
@@ -27,7 +28,9 @@
 //	script.go          scripts, and the Player that runs them
 //	actions.go         the action of each command
 //	parse.go           single words among a command's arguments
-//	arguments.go       links, message filters and options
+//	links.go           the links that a command cuts or reconnects
+//	filters.go         the filters that select messages
+//	clusteroptions.go  the options of a cluster
 //	scenes.go          the format of script files
 //
 // These files find failing scripts, and present them:
@@ -37,7 +40,8 @@
 //	recording.go       scripts from recorded runs
 //	shrink.go          the search for a shorter script that fails the same check
 //	shrinkpasses.go    the edits that the search tries
-//	simpler.go         the text of a simpler command, or of a script with fewer servers
+//	simpler.go         simpler versions of a command
+//	clustersize.go     a script with fewer servers
 //	counterexample.go  the report on a failing script
 //	diagram.go         a script's events as the rows of a diagram
 //	lanes.go           the layout of a diagram, with a lane for each server

@@ -27,7 +27,7 @@ type Step struct {
 	Narration                   // from the comments above the command
 	Quiet     bool              `json:"quiet,omitempty"`  // whether the web UI skips the step, because it is only setup
 	Answer    string            `json:"answer,omitempty"` // why the command had no effect, or ""
-	Clock     int               `json:"clock"`            // the ticks of all run commands so far
+	Clock     int               `json:"clock"`            // the ticks that "run" commands have let pass so far
 	Idle      bool              `json:"idle,omitempty"`   // whether time passed without a decision by any server
 	Events    []Event           `json:"events"`
 	Servers   []sim.ServerState `json:"servers"`
@@ -42,17 +42,17 @@ type Step struct {
 // Event is the JSON form of a sim.StageEvent, which documents the fields.
 type Event struct {
 	Kind   string `json:"k"`
-	At     int    `json:"at,omitempty"`
-	Peer   int    `json:"to,omitempty"`
+	At     int    `json:"at,omitempty"`    // the number of the server at which the event happened
+	Peer   int    `json:"to,omitempty"`    // the number of the other server, such as the receiver of a sent message
 	ID     int    `json:"id,omitempty"`    // the ID of the message
 	About  int    `json:"about,omitempty"` // the ID of the request, if the message is a reply
-	Label  string `json:"label,omitempty"`
+	Label  string `json:"label,omitempty"` // the type of the message
 	Text   string `json:"text"`
-	Rule   string `json:"rule,omitempty"`
-	State  string `json:"state,omitempty"`
+	Rule   string `json:"rule,omitempty"`  // the raft.Rule that the server has followed
+	State  string `json:"state,omitempty"` // the server's role, if the event has a rule
 	Term   int    `json:"term,omitempty"`
 	Index  int    `json:"index,omitempty"`
-	Source string `json:"src,omitempty"`
+	Source string `json:"src,omitempty"` // the file and line that reported the rule
 
 	Response *sim.Response `json:"response,omitempty"`
 	Account  string        `json:"account,omitempty"` // the server's decision and its reason (see accounts.go)
@@ -66,7 +66,7 @@ type Message struct {
 	Label  string      `json:"label"`
 	Text   string      `json:"text"`
 	Term   int         `json:"term,omitempty"`
-	Which  string      `json:"which"` // the filters that select only this message in a command
+	Which  string      `json:"which"` // the filters that select only this message, as in "RequestVote n1->n2 term=2"
 	Fields []sim.Field `json:"fields"`
 	// IsStale is set if the receiver is already in a later term than the message.
 	IsStale bool `json:"stale,omitempty"`
@@ -104,6 +104,7 @@ func (step *Step) describe(s *sim.Stage) {
 	step.Headline = headline(step.Servers, step.Cuts)
 }
 
+// messageOf returns the JSON form of a message in flight.
 func messageOf(s *sim.Stage, m *sim.Message) Message {
 	age := float64(s.Age(m))
 	return Message{
@@ -120,6 +121,7 @@ func messageOf(s *sim.Stage, m *sim.Message) Message {
 	}
 }
 
+// eventOf returns the JSON form of an event. The witness (witness.go) adds the Account.
 func eventOf(e sim.StageEvent) Event {
 	event := Event{
 		Kind:     string(e.Kind),
@@ -132,7 +134,7 @@ func eventOf(e sim.StageEvent) Event {
 		Term:     int(e.Term),
 		Response: e.Response,
 	}
-	if e.Kind == sim.Transition {
+	if e.Kind == sim.Transition { // The server has followed one of Raft's rules, which e.Event describes.
 		event.Rule = string(e.Event.Rule)
 		event.State = e.Event.State.String()
 		event.Term = int(e.Event.Term)

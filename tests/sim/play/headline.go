@@ -1,6 +1,7 @@
 package play
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -9,6 +10,8 @@ import (
 
 // This file writes the headline, a short text in which the web UI sums up a running cluster: whether it can
 // commit, and if not, why. A headline never names the winner of a future election, which depends on the timers.
+//
+// In the texts, a heartbeat "refills" a timer, which means that it resets the receiver's election timer.
 
 // cluster is the state that a headline describes.
 type cluster struct {
@@ -28,10 +31,11 @@ func headline(servers []sim.ServerState, cuts [][2]int) []string {
 			c.leaders = append(c.leaders, n)
 		}
 	}
-	slices.SortFunc(c.leaders, func(a, b sim.ServerState) int { return int(b.Term) - int(a.Term) })
+	slices.SortFunc(c.leaders, func(a, b sim.ServerState) int { return cmp.Compare(b.Term, a.Term) })
 
 	lines := []string{c.summary()}
-	k := slices.IndexFunc(c.up, func(n sim.ServerState) bool { return n.Timer.IsLong && isCandidate(n) })
+	waitsLong := func(n sim.ServerState) bool { return n.Timer.IsLong && isCandidate(n) }
+	k := slices.IndexFunc(c.up, waitsLong)
 	if k >= 0 {
 		lines = append(lines, explainLongTimeout(c.up[k]))
 	}
@@ -52,21 +56,22 @@ func (c cluster) summary() string {
 	case firstVoter < 0:
 		return "No member is up. Start a server."
 	case !slices.ContainsFunc(c.up, c.reachesMajority):
-		return c.standstill(c.up[firstVoter])
+		return c.describeNoMajority(c.up[firstVoter])
 	case len(c.leaders) == 0:
 		return "There is no leader. A server whose timer runs out requests votes, and needs a majority."
 	case len(c.leaders) > 1:
 		current, stale := c.leaders[0], c.leaders[1]
-		return c.rivalry(current, stale)
+		return c.describeTwoLeaders(current, stale)
 	}
-	return c.leadership(c.leaders[0])
+	return c.describeOneLeader(c.leaders[0])
 }
 
-// standstill describes a cluster in which no server reaches a majority. It takes the numbers from the
+// describeNoMajority describes a cluster in which no server reaches a majority. It takes the numbers from the
 // configuration of the given member.
-func (c cluster) standstill(member sim.ServerState) string {
+func (c cluster) describeNoMajority(member sim.ServerState) string {
 	text := fmt.Sprintf("No server reaches a majority, %d of %d. ", member.Quorum, len(member.Voters))
-	running := c.voters(member, func(sim.ServerState) bool { return true })
+	anyServer := func(sim.ServerState) bool { return true }
+	running := c.runningVoters(member, anyServer)
 	if len(running) < member.Quorum {
 		text = fmt.Sprintf("No majority is up: it takes %d of %d servers. ", member.Quorum, len(member.Voters))
 	}
@@ -81,17 +86,18 @@ func (c cluster) standstill(member sim.ServerState) string {
 	return text
 }
 
-// rivalry describes two servers that both act as the leader. The term of stale is not later than that of current.
-func (c cluster) rivalry(current, stale sim.ServerState) string {
+// describeTwoLeaders describes two servers that both act as the leader, with stale.Term <= current.Term.
+func (c cluster) describeTwoLeaders(current, stale sim.ServerState) string {
 	if current.Term == stale.Term {
 		const format = "%s and %s both lead term %d, although a term may have only one leader."
 		return fmt.Sprintf(format, current.Name, stale.Name, current.Term)
 	}
-	if len(c.deposers(stale)) > 0 {
-		const format = "Two leaders, but not for long: %s must step down as soon as it hears of term %d, which %s leads."
+	if len(c.higherTermPeers(stale)) > 0 {
+		const format = "Two leaders, but not for long: " +
+			"%s must step down as soon as it hears of term %d, which %s leads."
 		return fmt.Sprintf(format, stale.Name, current.Term, current.Name)
 	}
-	if obstacle := c.obstacle(current); obstacle != "" {
+	if obstacle := c.commitObstacle(current); obstacle != "" {
 		return obstacle
 	}
 	const format = "Two leaders, but of different terms, which is safe: " +
@@ -99,55 +105,56 @@ func (c cluster) rivalry(current, stale sim.ServerState) string {
 		"%s, of term %d, reaches only %d of %d servers%s, so its clients wait."
 	itself := choose(stale.Voter, ", itself included", "")
 	return fmt.Sprintf(format, current.Name, current.Term,
-		stale.Name, stale.Term, c.reach(stale), len(stale.Voters), itself)
+		stale.Name, stale.Term, c.countReachable(stale), len(stale.Voters), itself)
 }
 
-// leadership describes a cluster with one leader.
-func (c cluster) leadership(leader sim.ServerState) string {
-	if obstacle := c.obstacle(leader); obstacle != "" {
+// describeOneLeader describes a cluster with one leader.
+func (c cluster) describeOneLeader(leader sim.ServerState) string {
+	if obstacle := c.commitObstacle(leader); obstacle != "" {
 		return obstacle
 	}
-	if leaderless := c.leaderless(); len(leaderless) > 0 {
-		return fmt.Sprintf("%s reaches a majority and can commit for now. %s", leader.Name, announceElection(leaderless))
+	if leaderless := c.namesWithoutLeader(); len(leaderless) > 0 {
+		return leader.Name + " reaches a majority and can commit for now. " + announceElection(leaderless)
 	}
-	return leader.Name + " leads, and its heartbeats refill the timers. Write to it, crash it, or partition the network."
+	return leader.Name + " leads, and its heartbeats refill the timers. " +
+		"Write to it, crash it, or partition the network."
 }
 
-// obstacle says what may keep a leader from committing, or returns "".
-func (c cluster) obstacle(leader sim.ServerState) string {
-	if deposers := c.deposers(leader); len(deposers) > 0 {
+// commitObstacle says what may keep a leader from committing, or returns "".
+func (c cluster) commitObstacle(leader sim.ServerState) string {
+	if peers := c.higherTermPeers(leader); len(peers) > 0 {
 		const format = "%s is in term %d, so %s, the leader of term %d, must step down when it hears of that. " +
 			"Pre-votes prevent needless elections (lesson 12)."
-		deposer := deposers[0]
-		return fmt.Sprintf(format, deposer.Name, deposer.Term, leader.Name, leader.Term)
+		peer := peers[0]
+		return fmt.Sprintf(format, peer.Name, peer.Term, leader.Name, leader.Term)
 	}
 	if leader.IsTransferring {
 		return leader.Name + " is transferring its leadership, and takes no write until that succeeds or times out."
 	}
 	if leader.IsReconfiguring {
 		const format = "%s is changing the members. It now needs %d of %d voters to commit, and is in touch with %d."
-		return fmt.Sprintf(format, leader.Name, leader.Quorum, len(leader.Voters), c.reach(leader))
+		return fmt.Sprintf(format, leader.Name, leader.Quorum, len(leader.Voters), c.countReachable(leader))
 	}
 	if !c.reachesMajority(leader) {
-		return c.minorityLeader(leader)
+		return c.describeMinorityLeader(leader)
 	}
-	withFastDisks := c.voters(leader, func(n sim.ServerState) bool { return c.areConnected(leader, n) && !n.Slow })
-	if len(withFastDisks) < leader.Quorum {
+	canStoreNow := func(n sim.ServerState) bool { return c.areConnected(leader, n) && !n.Slow }
+	if len(c.runningVoters(leader, canStoreNow)) < leader.Quorum {
 		return leader.Name + " leads, but can commit no new write until a slow disk syncs."
 	}
 	return ""
 }
 
-// minorityLeader describes a leader that does not reach a majority, and says what will end that state.
-func (c cluster) minorityLeader(leader sim.ServerState) string {
+// describeMinorityLeader describes a leader that does not reach a majority, and says what will end that state.
+func (c cluster) describeMinorityLeader(leader sim.ServerState) string {
 	outlook := "Heartbeats still arrive, so no timer runs out until a leader steps down: " +
 		"that is what the quorum check is for (thesis §6.2)."
-	if leaderless := c.leaderless(); len(leaderless) > 0 {
+	if leaderless := c.namesWithoutLeader(); len(leaderless) > 0 {
 		outlook = announceElection(leaderless)
 	}
 	const format = "%s still leads, but is in touch with only %d of %d servers, itself included, " +
 		"so it can commit no new write. %s"
-	return fmt.Sprintf(format, leader.Name, c.reach(leader), len(leader.Voters), outlook)
+	return fmt.Sprintf(format, leader.Name, c.countReachable(leader), len(leader.Voters), outlook)
 }
 
 // announceElection says that the timers of the named servers will run out.
@@ -155,23 +162,23 @@ func announceElection(names []string) string {
 	return fmt.Sprintf("No heartbeat refills the timer at %s, so a server will ask for votes.", Listed(names))
 }
 
-// voters returns the running servers that match, and that are voters in the configuration of observer.
-func (c cluster) voters(observer sim.ServerState, matches func(sim.ServerState) bool) []sim.ServerState {
+// runningVoters returns the running servers that match, and that are voters in the configuration of observer.
+func (c cluster) runningVoters(observer sim.ServerState, matches func(sim.ServerState) bool) []sim.ServerState {
 	return slices.DeleteFunc(slices.Clone(c.up), func(n sim.ServerState) bool {
 		return !hasVoter(observer, n.Name) || !matches(n)
 	})
 }
 
-// deposers returns the servers from which a leader will learn of a higher term, in a reply or in a heartbeat.
-func (c cluster) deposers(leader sim.ServerState) []sim.ServerState {
-	return c.voters(leader, func(n sim.ServerState) bool {
+// higherTermPeers returns the servers from which a leader will learn of a higher term, in a heartbeat or a reply.
+func (c cluster) higherTermPeers(leader sim.ServerState) []sim.ServerState {
+	return c.runningVoters(leader, func(n sim.ServerState) bool {
 		isHeard := c.heartbeatsReach(n, leader) || c.areConnected(leader, n)
 		return n.Term > leader.Term && isHeard
 	})
 }
 
-// leaderless names the servers that may start an election, and that get no heartbeats which they accept.
-func (c cluster) leaderless() (names []string) {
+// namesWithoutLeader names the servers that may start an election, and that get no heartbeats which they accept.
+func (c cluster) namesWithoutLeader() (names []string) {
 	for _, n := range c.up {
 		isHeard := func(leader sim.ServerState) bool {
 			return leader.Term >= n.Term && c.heartbeatsReach(leader, n)
@@ -188,11 +195,11 @@ func (c cluster) heartbeatsReach(from, to sim.ServerState) bool {
 	return isLeader(from) && hasVoter(from, to.Name) && c.canSend(from, to)
 }
 
-func (c cluster) reachesMajority(n sim.ServerState) bool { return c.reach(n) >= n.Quorum }
+func (c cluster) reachesMajority(n sim.ServerState) bool { return c.countReachable(n) >= n.Quorum }
 
-// reach returns the number of running voters with which a server can exchange messages, itself included.
-func (c cluster) reach(n sim.ServerState) int {
-	return len(c.voters(n, func(other sim.ServerState) bool { return c.areConnected(n, other) }))
+// countReachable returns the number of running voters with which a server can exchange messages, itself included.
+func (c cluster) countReachable(n sim.ServerState) int {
+	return len(c.runningVoters(n, func(other sim.ServerState) bool { return c.areConnected(n, other) }))
 }
 
 func (c cluster) areConnected(a, b sim.ServerState) bool { return c.canSend(a, b) && c.canSend(b, a) }

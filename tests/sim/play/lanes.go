@@ -12,14 +12,19 @@ import (
 // This file lays out a sequence diagram as text, for scripts and for the timelines of tests/study/timeline.
 
 // Diagram has a lane for each server. Time runs downward, messages are arrows between lanes, and the
-// text beside the lanes says what happened. Servers are numbered from 1.
+// text beside the lanes says what happened. Servers are numbered from 1. For example:
+//
+//	    n1      n2      n3
+//	1   │       │       │       timeout n1
+//	    C2      │       │       campaigns for term 2  [Candidates 1]
+//	2   ├───────┼──────▶│       RequestVote term 2, last 1@1
 type Diagram struct {
 	// Lanes holds the servers as they are now. The caller updates them between calls of Add.
 	Lanes []Lane
 	rows  []drawnRow
 }
 
-// Lane is a server at one moment.
+// Lane is the state of a server, which decides how its vertical line is drawn.
 type Lane struct {
 	Name  string
 	Up    bool
@@ -114,11 +119,12 @@ func (d *Diagram) write(b *strings.Builder, r drawnRow) {
 	textLines := wrap(r.Text, textEnd-d.textColumn())
 	for k, text := range textLines {
 		line := newCanvas(diagramWidth + len(r.Source))
-		for server, lane := range r.lanes {
-			line.put(d.column(server+1), lane.stroke())
+		for index, lane := range r.lanes {
+			line.put(d.column(index+1), lane.stroke())
 		}
 		line.put(d.textColumn(), text)
-		if k == 0 {
+		isFirstLine := k == 0
+		if isFirstLine {
 			line.put(0, r.Margin)
 			line.put(sourceColumn, r.Source)
 			d.drawArrow(line, r)
@@ -138,7 +144,7 @@ func (l Lane) stroke() string {
 	case l.State == raft.Follower:
 		return "│"
 	}
-	return "┆"
+	return "┆" // The server is a candidate or a pre-candidate.
 }
 
 // drawArrow draws the row's arrow, if it has one, across the lanes between its ends.
@@ -153,10 +159,11 @@ func (d *Diagram) drawArrow(line canvas, r drawnRow) {
 		line[c] = choose(crossesLane, "┼", "─")
 	}
 	pointsRight := r.From < r.To
-	tail, head := left, right-1
+	tail, head := left, right-1 // The arrow starts on the sender's lane, and ends beside the receiver's lane.
 	if !pointsRight {
-		// The head must not cover a mark in the receiver's lane.
-		tail, head = right, left+max(1, utf8.RuneCountInString(r.Mark))
+		// A mark such as "F12" extends to the right of the receiver's lane, and the head must not cover it.
+		markWidth := max(1, utf8.RuneCountInString(r.Mark))
+		tail, head = right, left+markWidth
 	}
 	sender := r.lanes[r.From-1]
 	switch {

@@ -7,7 +7,7 @@ import (
 	"dbdb/tests/sim"
 )
 
-// This file lists the commands that the web UI offers as buttons after a step.
+// This file lists the commands that the web UI offers as buttons after each command of a script.
 
 // Move is a command that the user can choose next. The commands for single messages are not Moves:
 // the web UI derives them from Step.Way.
@@ -24,24 +24,23 @@ func moves(s *sim.Stage, nextValue int, hasCuts bool) []Move {
 	all := []Move{}
 	for n := 1; n <= s.Servers(); n++ {
 		m := serverMoves{stage: s, server: s.Server(n)}
-		m.addAll(nextValue)
+		m.offerAll(nextValue)
 		all = append(all, m.moves...)
 	}
 	if len(s.InFlight()) > 0 {
 		all = append(all, Move{Command: "deliver"}, Move{Command: "settle"})
 	}
 	if hasCuts {
-		return append(all, Move{Command: "reconnect"})
-	}
-	if s.Servers() > 1 {
-		all = append(all, Move{Command: partition(s)})
+		all = append(all, Move{Command: "reconnect"})
+	} else if s.Servers() > 1 {
+		all = append(all, Move{Command: partitionCommand(s)})
 	}
 	return all
 }
 
-// partition returns a command that splits the cluster. It puts a leader into the largest possible minority, so
+// partitionCommand returns a command that splits the cluster. It puts a leader into the largest possible minority, so
 // that the majority elects another leader. Without a leader, n1 takes that place.
-func partition(s *sim.Stage) string {
+func partitionCommand(s *sim.Stage) string {
 	count := s.Servers()
 	leader := 1
 	for n := 1; n <= count; n++ {
@@ -70,51 +69,53 @@ type serverMoves struct {
 	moves  []Move
 }
 
-func (m *serverMoves) add(label, command string) {
+// offer appends a move with a button of its own.
+func (m *serverMoves) offer(label, command string) {
 	m.moves = append(m.moves, Move{At: m.server.Number, Label: label, Command: command})
 }
 
-func (m *serverMoves) addRare(label, command string) {
+// offerRare appends a move that is too rarely needed for a button of its own.
+func (m *serverMoves) offerRare(label, command string) {
 	m.moves = append(m.moves, Move{At: m.server.Number, Label: label, Command: command, Rare: true})
 }
 
-// addAll appends the moves that make sense in the server's state.
-func (m *serverMoves) addAll(nextValue int) {
+// offerAll appends the moves that make sense in the server's state.
+func (m *serverMoves) offerAll(nextValue int) {
 	if m.server.Wiped {
-		return
+		return // Its disk was destroyed, so the server can never start again.
 	}
 	name := serverName(m.server.Number)
 	if !m.server.Up {
-		m.add("start", "start "+name)
+		m.offer("start", "start "+name)
 		return
 	}
 	write := fmt.Sprintf("x=%d", nextValue)
 	if m.server.Leads {
-		m.add("heartbeat", "heartbeat "+name)
-		m.add("write "+write, "set "+name+" "+write)
+		m.offer("heartbeat", "heartbeat "+name)
+		m.offer("write "+write, "set "+name+" "+write)
 	} else {
-		m.add("time out", "timeout "+name)
-		m.addRare("write "+write, "set "+name+" "+write) // The server will reject the write.
+		m.offer("time out", "timeout "+name)
+		m.offerRare("write "+write, "set "+name+" "+write) // The server will reject the write.
 	}
-	if m.server.Slow {
-		m.add("sync", "sync "+name)
-		m.add("fast disk", "fast "+name)
+	if m.server.Slow { // A slow disk completes its writes only after one of these commands.
+		m.offer("sync", "sync "+name)
+		m.offer("fast disk", "fast "+name)
 	}
-	m.add("crash", "crash "+name)
+	m.offer("crash", "crash "+name)
 	if others := m.reachable(); len(others) > 0 {
-		m.add("isolate", "cut "+name+" "+strings.Join(others, " "))
+		m.offer("isolate", "cut "+name+" "+strings.Join(others, " "))
 	}
-	m.addRare("read x", "get "+name+" x")
+	m.offerRare("read x", "get "+name+" x")
 	if !m.server.Slow {
-		m.addRare("slow disk", "slow "+name)
+		m.offerRare("slow disk", "slow "+name)
 	}
 	if m.server.Leads {
-		m.addMembershipMoves()
+		m.offerMembershipChanges()
 	}
 }
 
-// addMembershipMoves appends a leader's moves that add a server, remove a server or transfer leadership.
-func (m *serverMoves) addMembershipMoves() {
+// offerMembershipChanges appends a leader's moves that add a server, remove a server or transfer leadership.
+func (m *serverMoves) offerMembershipChanges() {
 	atLeader := " at " + serverName(m.server.Number)
 	for n := 1; n <= m.stage.Servers(); n++ {
 		other := m.stage.Server(n)
@@ -123,12 +124,12 @@ func (m *serverMoves) addMembershipMoves() {
 		}
 		name := serverName(n)
 		if !other.Wanted { // The server is a spare, or the operator has removed it.
-			m.addRare("add "+name, "add "+name+atLeader)
+			m.offerRare("add "+name, "add "+name+atLeader)
 			continue
 		}
-		m.addRare("remove "+name, "remove "+name+atLeader)
+		m.offerRare("remove "+name, "remove "+name+atLeader)
 		if n != m.server.Number {
-			m.addRare("transfer leadership to "+name, "transfer to "+name+atLeader)
+			m.offerRare("transfer leadership to "+name, "transfer to "+name+atLeader)
 		}
 	}
 }

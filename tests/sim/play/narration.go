@@ -12,9 +12,9 @@ import "strings"
 //   - "=" gives the explanation for all answers above it that have no explanation yet.
 //   - "!" highlights the step's first event that contains the given text.
 //   - "@ timers" makes the picture show the election timers.
-//   - "@ hide" names details that the web UI leaves out, until "@ show" names them at the step that explains them.
+//   - "@ hide" names details that the web UI leaves out from this step on, and "@ show" brings them back.
 //     The function isShown in the playground's page/play.js lists the details.
-//   - ">" says what the shipped code does instead, in the film of a changed rule.
+//   - ">" says what the shipped code does instead, if the script runs on a deliberately changed rule of Raft.
 //
 // All other comments form the note, which has one line per paragraph. An indented comment is a row of a
 // drawing, and keeps its line and its indentation. For example:
@@ -28,7 +28,7 @@ import "strings"
 type Narration struct {
 	Note     string    `json:"note,omitempty"`
 	Question *Question `json:"question"`
-	Key      string    `json:"key,omitempty"` // the text after "!"
+	Key      string    `json:"key,omitempty"` // the text after "!", which selects the event to highlight
 	// ShowsTimers is set by "@ timers".
 	ShowsTimers bool `json:"showsTimers,omitempty"`
 	// Hides and Shows hold the words after "@ hide" and "@ show".
@@ -77,6 +77,7 @@ func narrate(comments []string) (n Narration) {
 		case hasQuestion && prefix == "=":
 			n.Question.explainAnswers(text)
 		case strings.HasPrefix(line, drawingIndent):
+			// The row gets a line of its own, without an empty line between two rows.
 			n.Note = strings.TrimSuffix(n.Note, "\n") + "\n" + line + "\n"
 		case line == "": // An empty comment starts a new paragraph.
 			n.Note += "\n"

@@ -9,13 +9,13 @@ import (
 	"github.com/cockroachdb/datadriven"
 )
 
-// This file reads single words from the arguments of a command. arguments.go builds on it to read groups of
-// words, and commands.go describes the syntax.
+// This file reads single words from the arguments of a command, such as "n1" and "5" in "tick n1 5". links.go,
+// filters.go and clusteroptions.go build on it to read groups of words. commands.go describes the syntax.
 
 // words holds the arguments of a command. Each method removes the words that it understands, and end
 // rejects whatever is left. So no word can be ignored, not even a repeated option.
 type words struct {
-	left        []datadriven.CmdArg // the unread words, each of the form KEY, KEY=VALUE or KEY=(VALUE, …)
+	unread      []datadriven.CmdArg // the remaining words, each of the form KEY, KEY=VALUE or KEY=(VALUE, …)
 	clusterSize int                 // the highest number that a server's name may have
 }
 
@@ -26,14 +26,14 @@ type usageError string
 // misuse rejects the command. It does not return.
 func misuse(format string, args ...any) { panic(usageError(fmt.Sprintf(format, args...))) }
 
-const unexpected = "unexpected %q"
+const unexpectedFormat = "unexpected %q"
 
-func (w *words) isEmpty() bool { return len(w.left) == 0 }
+func (w *words) isEmpty() bool { return len(w.unread) == 0 }
 
 // end rejects the command if a word is still unread.
 func (w *words) end() {
 	if !w.isEmpty() {
-		misuse(unexpected, w.left[0])
+		misuse(unexpectedFormat, w.unread[0])
 	}
 }
 
@@ -44,8 +44,8 @@ func (w *words) next() datadriven.CmdArg {
 	if w.isEmpty() {
 		misuse("a word is missing")
 	}
-	first := w.left[0]
-	w.left = w.left[1:]
+	first := w.unread[0]
+	w.unread = w.unread[1:]
 	return first
 }
 
@@ -53,7 +53,7 @@ func (w *words) next() datadriven.CmdArg {
 func (w *words) word() string {
 	a := w.next()
 	if len(a.Vals) > 0 {
-		misuse(unexpected, a)
+		misuse(unexpectedFormat, a)
 	}
 	return a.Key
 }
@@ -62,17 +62,17 @@ func (w *words) word() string {
 func (w *words) expect(want string) {
 	got := w.word()
 	if got != want {
-		misuse(unexpected, got)
+		misuse(unexpectedFormat, got)
 	}
 }
 
 // server removes a name such as n2, and returns its number.
 func (w *words) server() int { return w.serverNumber(w.word()) }
 
-// servers removes one or more servers, up to a bar or the end of the command.
+// servers removes one or more servers, up to a "|" or the end of the command.
 func (w *words) servers() []int {
 	all := []int{w.server()}
-	for !w.isEmpty() && w.left[0].Key != "|" {
+	for !w.isEmpty() && w.unread[0].Key != "|" {
 		all = append(all, w.server())
 	}
 	return all
@@ -94,6 +94,7 @@ func (w *words) serverNumber(name string) int {
 // maxNumber keeps a command such as tick from running almost forever.
 const maxNumber = 1 << 20
 
+// number parses a word as a number from 0 to maxNumber.
 func number(word string) int {
 	n, err := strconv.Atoi(word)
 	if err != nil || n < 0 || n > maxNumber {
@@ -104,11 +105,11 @@ func number(word string) int {
 
 // --- Optional words, in any order ---
 
-// find removes and returns the first word without a value that matches. It returns "" if none does.
-func (w *words) find(matches func(word string) bool) string {
-	for k, a := range w.left {
+// take removes and returns the first matching word that has no value. It returns "" if there is no such word.
+func (w *words) take(matches func(word string) bool) string {
+	for k, a := range w.unread {
 		if len(a.Vals) == 0 && matches(a.Key) {
-			w.left = slices.Delete(w.left, k, k+1)
+			w.unread = slices.Delete(w.unread, k, k+1)
 			return a.Key
 		}
 	}
@@ -117,22 +118,26 @@ func (w *words) find(matches func(word string) bool) string {
 
 // flag removes a word, and reports whether the command had it.
 func (w *words) flag(name string) bool {
-	return w.find(func(word string) bool { return word == name }) != ""
+	return w.take(func(word string) bool { return word == name }) != ""
 }
 
 // option removes name=VALUE or name=(VALUE, …), and returns the values, or nil if the option is absent.
 func (w *words) option(name string) []string {
-	for k, a := range w.left {
+	for k, a := range w.unread {
 		if len(a.Vals) > 0 && a.Key == name {
-			w.left = slices.Delete(w.left, k, k+1)
+			w.unread = slices.Delete(w.unread, k, k+1)
 			return a.Vals
 		}
 	}
 	return nil
 }
 
-// joined restores a value that has commas, at which package datadriven may have split it.
-func joined(values []string) string { return strings.Join(values, ",") }
+// textOption removes name=TEXT, and returns the text, or "" if the option is absent.
+func (w *words) textOption(name string) string { return asText(w.option(name)) }
+
+// asText returns the values of an option as one text. Package datadriven takes "with=(a,b)" for a list of two
+// values, so asText puts the commas back.
+func asText(values []string) string { return strings.Join(values, ",") }
 
 // numberOption removes name=NUMBER, and returns the number, or 0 if the option is absent.
 func (w *words) numberOption(name string) int {
@@ -140,14 +145,14 @@ func (w *words) numberOption(name string) int {
 	if values == nil {
 		return 0
 	}
-	return number(joined(values))
+	return number(asText(values))
 }
 
-// filterNumber is like numberOption, but rejects 0, with which a sim.Select would match every message.
-func (w *words) filterNumber(name string) int {
-	before := len(w.left)
+// positiveOption is like numberOption, but rejects name=0. So the result 0 always means that the option is absent.
+func (w *words) positiveOption(name string) int {
+	before := len(w.unread)
 	n := w.numberOption(name)
-	wasPresent := len(w.left) < before
+	wasPresent := len(w.unread) < before
 	if wasPresent && n == 0 {
 		misuse("%s must be at least 1", name)
 	}
@@ -156,6 +161,6 @@ func (w *words) filterNumber(name string) int {
 
 // arrow removes a word such as n1->n2, and returns its two sides, which may be empty.
 func (w *words) arrow() (from, to string, found bool) {
-	word := w.find(func(word string) bool { return strings.Contains(word, "->") })
+	word := w.take(func(word string) bool { return strings.Contains(word, "->") })
 	return strings.Cut(word, "->")
 }

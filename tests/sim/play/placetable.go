@@ -6,6 +6,9 @@ import "dbdb/raft"
 // the timelines can point to the code. An entry names a file, a method in that file, and a part of the
 // statement's text. places.go finds the line. If you change such a statement, TestEachStatementExists tells
 // you which entry to update.
+//
+// For example, the entry for RuleVoteGranted selects the first line that contains "r.votedFor = " in the method
+// vote of raft/rules.go.
 
 // ruleStatements has the statement that implements each rule. RuleLostEntries has none, because leaders
 // and followers follow it in different methods.

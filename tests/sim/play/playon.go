@@ -13,10 +13,9 @@ import (
 // PlayOn is like Film, but continues after the first failed check, and from then on judges only the clients'
 // results.
 //
-// A failed check leaves its server in the middle of a step, so the same cluster cannot continue. PlayOn
-// therefore runs the script a second time, and turns the checks off just before the failing step.
+// A failed check leaves its server in the middle of handling an input, so the same cluster cannot continue.
+// PlayOn therefore runs the script a second time, and turns the checks off just before the failing command.
 func (c *Camera) PlayOn(script string) *Film {
-	const checkAllSteps = 0
 	checked := c.filmWithChecksUntil(script, checkAllSteps)
 	if checked.Broken == nil {
 		return checked
@@ -30,19 +29,24 @@ func (c *Camera) PlayOn(script string) *Film {
 	}
 	film.Broken = violation
 	if !slices.Contains(guarantees, violation.Promise) {
-		// A client's wrong result tells a student more than the name of a rule does.
+		// The failed check only restates a rule. A client's wrong result, if there is one, tells a student more.
 		film.Broken = cmp.Or(film.firstWrongRead(), violation)
 	}
 	return film
 }
 
-// filmWithChecksUntil records a script with a new Camera, and leaves the cluster of c as it is.
+// filmWithChecksUntil records a script with a new Camera, and leaves the cluster of c as it is. The checks end
+// just before the step with the given index, unless that index is checkAllSteps.
 func (c *Camera) filmWithChecksUntil(script string, firstUncheckedStep int) *Film {
 	camera := &Camera{PromisesOnly: c.PromisesOnly, judgesClients: true, uncheckedFrom: firstUncheckedStep}
 	defer camera.Close()
 	return camera.Film(script)
 }
 
+// checkAllSteps is the index that turns no checks off. Step 0 only starts the cluster.
+const checkAllSteps = 0
+
+// noStaleRead is the name of the check that a read sees all earlier writes.
 const noStaleRead = "No stale read"
 
 // guarantees names the checks of what Raft promises. Any other check only restates one of Raft's rules.

@@ -100,7 +100,8 @@ func randomFault(r *rand.Rand, size int) (commands []string) {
 	return commands
 }
 
-// longWait is two seconds in ticks, which is longer than any election timeout.
+// longWait is two seconds in ticks, which is longer than an election timeout, even after failed elections
+// have doubled it twice.
 const longWait = 200
 
 // future is a cluster that has played a script, with the events that have happened since.

@@ -11,13 +11,15 @@ import (
 
 // This file chooses the single commands of a schedule, which is a random script (schedule.go). A schedule runs
 // while it is generated, so each command can be chosen to fit the cluster's current state.
+//
+// A schedule has phases. In each phase, only a random group of servers times out and exchanges messages.
 
 // nextCommand returns a random command that is possible in the current state. If it finds none with the
 // schedule's weights, it falls back to commands that are valid in every state.
 func (s *schedule) nextCommand() string {
 	const attempts = 10
 	for range attempts {
-		line := s.command(s.weightedName())
+		line := s.randomCommand(s.weightedName())
 		if line != "" {
 			return line
 		}
@@ -26,7 +28,8 @@ func (s *schedule) nextCommand() string {
 	if s.allows("start") {
 		fallbacks = append(fallbacks, "start n%d")
 	}
-	return s.atRandomServer(oneOf(s, fallbacks...), func(n sim.Server) bool { return !n.Wiped })
+	format := oneOf(s, fallbacks...)
+	return s.atRandomServer(format, func(n sim.Server) bool { return !n.Wiped })
 }
 
 // weightedName returns the name of a random command, with probabilities according to s.weights.
@@ -41,9 +44,9 @@ func (s *schedule) weightedName() string {
 	panic("the weights do not add up to totalWeight")
 }
 
-// command returns a command with the given name and random arguments, or "" if it finds none that is
+// randomCommand returns a command with the given name and random arguments, or "" if it finds none that is
 // possible in the current state.
-func (s *schedule) command(name string) string {
+func (s *schedule) randomCommand(name string) string {
 	isUp := func(n sim.Server) bool { return n.Up }
 	switch name {
 	case "deliver", "repeat", "lose":
@@ -64,7 +67,8 @@ func (s *schedule) command(name string) string {
 	case "get":
 		return s.atRandomServer("get n%d x", isUp)
 	case "crash":
-		return s.atRandomServer(oneOf(s, "crash n%d", "crash n%d keeping"), isUp)
+		format := oneOf(s, "crash n%d", "crash n%d keeping") // The second form keeps the unsynced writes.
+		return s.atRandomServer(format, isUp)
 	case "slow":
 		return s.atRandomServer("slow n%d", isUp)
 	case "sync", "fast":
@@ -80,8 +84,8 @@ func (s *schedule) command(name string) string {
 // isInGroup reports whether a server takes part in the current phase.
 func (s *schedule) isInGroup(server int) bool { return s.group[server-1] }
 
-// atRandomServer picks a random eligible server and puts its number into format. It returns "" if no server
-// is eligible.
+// atRandomServer puts the number of an eligible server into format. It takes the first such server from a
+// random starting point on, and returns "" if no server is eligible.
 func (s *schedule) atRandomServer(format string, isEligible func(n sim.Server) bool) string {
 	count := s.Stage.Servers()
 	offset := s.IntN(count)
@@ -99,7 +103,9 @@ func (s *schedule) atRandomServer(format string, isEligible func(n sim.Server) b
 func (s *schedule) randomWrite() string {
 	s.lastValue++
 	format := "set n%d x=" + strconv.Itoa(s.lastValue)
-	return s.atRandomServer(format, func(n sim.Server) bool { return n.Up && (n.Leads || s.oneIn(4)) })
+	const nonLeaderOdds = 4 // A server that does not lead is eligible once in this many tries.
+	isEligible := func(n sim.Server) bool { return n.Up && (n.Leads || s.oneIn(nonLeaderOdds)) }
+	return s.atRandomServer(format, isEligible)
 }
 
 // randomCut cuts a link in one or both directions. It returns "" if it draws the same server twice.
@@ -119,7 +125,9 @@ func (s *schedule) expireOldest() string {
 	if len(requests) == 0 {
 		return ""
 	}
-	return "expire " + requests[0].Among(requests).String()
+	oldest := requests[0]
+	filters := oldest.Among(requests) // These filters select no other request.
+	return "expire " + filters.String()
 }
 
 // operatorRequest returns an add, remove or transfer command that is sent to a leader, or "" if none is
@@ -153,7 +161,7 @@ func (s *schedule) operatorRequest(name string) string {
 }
 
 // messageCommand returns a command with the given name for a random message that the current phase allows, or
-// "" if there is no such message. It chooses among the oldest s.window messages, or else among the newest.
+// "" if there is no such message. It chooses among the oldest or the newest s.messageChoices messages.
 func (s *schedule) messageCommand(name string) string {
 	inFlight := s.Stage.InFlight()
 	var candidates []*sim.Message
@@ -168,9 +176,10 @@ func (s *schedule) messageCommand(name string) string {
 	if s.newestFirst {
 		slices.Reverse(candidates)
 	}
-	candidates = candidates[:min(s.window, len(candidates))]
+	candidates = candidates[:min(s.messageChoices, len(candidates))]
 	chosen := oneOf(s, candidates...)
-	return name + " " + chosen.Among(inFlight).String()
+	filters := chosen.Among(inFlight) // These filters select no other message.
+	return name + " " + filters.String()
 }
 
 // phaseAllows reports whether a message stays within the phase's group, and is of a type that the phase permits.

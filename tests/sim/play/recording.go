@@ -10,14 +10,15 @@ import (
 // This file converts a recorded random run of package sim into a script, which can then be shrunk.
 
 // FromRecording returns a script that fails the same check as a recorded run, or nil if it finds none.
-// A script has none of the run's randomness, so it may diverge from the run. FromRecording therefore tries
-// several variants of the recording.
+// A recording is already a list of commands. But a script has none of the run's randomness, so it may diverge
+// from the run. FromRecording therefore tries several variants of the recording.
 func FromRecording(res *sim.Result) Script {
 	if res.Failure == nil || len(res.Recording) == 0 {
 		return nil
 	}
-	for _, cluster := range clusterVariants(res.Recording[0]) {
-		recorded := append(Script{cluster}, res.Recording[1:]...)
+	clusterCommand, commands := res.Recording[0], res.Recording[1:]
+	for _, variant := range clusterVariants(clusterCommand) {
+		recorded := append(Script{variant}, commands...)
 		s := recorded.repaired()
 		if s.failsLike(res.Failure, WithoutRecovery) || s.failsLike(res.Failure, WithRecovery) {
 			return s
@@ -26,14 +27,17 @@ func FromRecording(res *sim.Result) Script {
 	return nil
 }
 
+// compactingOptions matches the cluster options that make servers take snapshots.
 var compactingOptions = regexp.MustCompile(` chunk=\d+ compacting=\([^)]*\)`)
 
-// clusterVariants returns a recording's command cluster, followed by versions with fewer options.
+// clusterVariants returns a recording's "cluster" command, followed by versions with fewer options.
 //
-// They lack check-quorum and pre-vote because, unless time passes, a server that has heard from its leader never
-// votes. They lack compacting because snapshots at different moments cause different messages.
+// With check-quorum or pre-vote, a server that has heard from its leader does not vote until time passes, so some
+// versions omit these options. Some omit compacting, because snapshots at different moments cause different messages.
 func clusterVariants(cluster string) (variants []string) {
-	for _, omitted := range []string{"", " check-quorum", " pre-vote check-quorum"} {
+	// A recording has these options at the end of the command. The empty suffix keeps the command as it is.
+	omittedSuffixes := []string{"", " check-quorum", " pre-vote check-quorum"}
+	for _, omitted := range omittedSuffixes {
 		withSnapshots := strings.TrimSuffix(cluster, omitted)
 		withoutSnapshots := compactingOptions.ReplaceAllString(withSnapshots, "")
 		variants = append(variants, withSnapshots, withoutSnapshots)
@@ -42,6 +46,7 @@ func clusterVariants(cluster string) (variants []string) {
 }
 
 // These patterns match the parts of a recorded command such as "deliver one RequestVote n1->n2 term=2 index=1".
+// The word "one" there limits the command to the first matching message.
 var (
 	termAndIndexFilters = regexp.MustCompile(` (term|index)=\d+`)
 	typeFilter          = regexp.MustCompile(`one \w+ `)
@@ -59,7 +64,8 @@ func (s Script) repaired() Script {
 		}
 		sameType := termAndIndexFilters.ReplaceAllString(line, "")
 		sameLink := typeFilter.ReplaceAllString(sameType, "one ")
-		for _, attempt := range []string{line, sameType, sameLink} {
+		attempts := []string{line, sameType, sameLink}
+		for _, attempt := range attempts {
 			output := p.Do(attempt)
 			if !HadNoEffect(output) {
 				repaired = append(repaired, attempt)

@@ -14,7 +14,8 @@ import (
 //	----
 //	(the output, up to an empty line)
 //
-// The word quietly, after a command or on a line above a block of commands, marks commands that are only setup.
+// The word "quietly" marks commands that are only setup, which the web UI skips. It stands after one command, or on
+// a line of its own above a block of commands.
 
 // scene is a command of a script with the comments above it.
 type scene struct {
@@ -23,9 +24,9 @@ type scene struct {
 	quiet    bool // whether the word quietly applies to the command
 }
 
-// parseScenes parses a file of tests/scripts, or a plain list of commands. It skips output and
-// queries. It also returns the comments that follow the last command.
-func parseScenes(text string) (scenes []scene, end []string) {
+// parseScenes parses a file of tests/scripts, or a plain list of commands. It skips output, and queries
+// such as "status". It also returns the comments that follow the last command.
+func parseScenes(text string) (scenes []scene, endComments []string) {
 	var comments []string
 	// A line "----" starts output, and a line "quietly" starts a block of quiet commands. An empty
 	// line ends both.
@@ -42,8 +43,8 @@ func parseScenes(text string) (scenes []scene, end []string) {
 		case line == "quietly":
 			inQuietBlock = true
 		case inOutput || slices.Contains(queries, commandName(line)):
-			// The line is skipped.
-		case strings.HasPrefix(line, "# "+drawingIndent): // A row of a drawing keeps its indentation.
+			// Neither output nor a query changes the cluster.
+		case strings.HasPrefix(line, "# "+drawingIndent): // An indented comment keeps its indentation (narration.go).
 			comments = append(comments, strings.TrimPrefix(line, "# "))
 		case isComment:
 			comments = append(comments, strings.TrimSpace(comment))
@@ -60,8 +61,8 @@ func parseScenes(text string) (scenes []scene, end []string) {
 // loads scripts in this form.
 func Narrated(text string) string {
 	var b strings.Builder
-	scenes, end := parseScenes(text)
-	scenes = append(scenes, scene{comments: end}) // This last scene has no command.
+	scenes, endComments := parseScenes(text)
+	scenes = append(scenes, scene{comments: endComments}) // This last scene has no command.
 	for _, scene := range scenes {
 		for _, comment := range scene.comments {
 			fmt.Fprintf(&b, "# %s\n", comment)

@@ -10,10 +10,11 @@ import (
 )
 
 // This file generates random scripts, called schedules. It chooses a schedule's cluster, its mix of commands
-// and its phases. randomcommands.go chooses the single commands.
+// and its phases. randomcommands.go chooses the single commands. The numbers in this file only make the
+// schedules differ from each other. No check depends on their exact values.
 
 // Schedule generates and runs the random script of a seed, and then checks that the cluster recovers.
-// without lists commands, and options of the command cluster, that the script should avoid.
+// The script avoids the commands and cluster options in without, such as "crash" or "pre-vote".
 func (p *Player) Schedule(seed uint64, without []string) (Script, *sim.Failure) {
 	s := newSchedule(p, rand.New(rand.NewPCG(seed, 0)), without)
 	failure := s.play()
@@ -41,17 +42,20 @@ type schedule struct {
 	lastValue int      // the value in the most recently generated write
 
 	// These fields are chosen once per schedule.
-	weights     []weight
-	totalWeight int
-	window      int  // a message is chosen from this many of the oldest eligible messages
-	newestFirst bool // whether the window holds the newest messages instead
-	maxPhase    int  // the approximate limit on commands per phase; 0 means that phases restrict nothing
+	weights        []weight
+	totalWeight    int
+	messageChoices int  // a command picks its message among this many of the oldest messages
+	newestFirst    bool // whether it picks among the newest messages instead
+	maxPhaseLength int  // about how many commands a phase has at most, or unrestrictedPhases
 
 	// These fields describe the current phase.
-	remaining int    // the number of commands left in the phase
-	group     []bool // group[n-1] is set if server n takes part
-	onlyVotes bool   // whether only RequestVote, PreVote and their replies are eligible
+	leftInPhase int    // the number of commands until the next phase
+	group       []bool // group[n-1] is set if server n takes part
+	onlyVotes   bool   // whether only RequestVote, PreVote and their replies may be picked
 }
+
+// unrestrictedPhases is the maxPhaseLength of a schedule in which every phase allows all servers and messages.
+const unrestrictedPhases = 0
 
 // weight is the relative probability of a command within one schedule.
 type weight struct {
@@ -78,6 +82,7 @@ func oneOf[T any](r random, choices ...T) T { return choices[r.IntN(len(choices)
 // newSchedule draws the settings that hold for the whole schedule, and starts its cluster.
 func newSchedule(p *Player, r random, without []string) *schedule {
 	s := &schedule{Player: p, random: r, without: without}
+	// Every schedule has these three commands. Deliveries weigh most, because one election takes several.
 	s.addWeight("deliver", oneOf(r, 8, 15, 30))
 	s.addWeight("timeout", oneOf(r, 1, 2, 4))
 	s.addWeight("start", 2)
@@ -86,21 +91,21 @@ func newSchedule(p *Player, r random, without []string) *schedule {
 		if !isDrawn || !s.allows(command.name) {
 			continue
 		}
-		s.addWeight(command.name, 1+r.IntN(4))
+		s.addWeight(command.name, oneOf(r, 1, 2, 3, 4))
 		if command.name == "slow" { // A slow disk makes no progress without these commands.
 			s.addWeight("sync", 2)
 			s.addWeight("fast", 1)
 		}
 	}
 	s.newestFirst = s.oneIn(2)
-	s.window = oneOf(r, 1, 3, 5, 20, 1000)
-	s.maxPhase = oneOf(r, 0, 10, 20, 40, 80)
-	s.do(s.cluster())
+	s.messageChoices = oneOf(r, 1, 3, 5, 20, 1000)
+	s.maxPhaseLength = oneOf(r, unrestrictedPhases, 10, 20, 40, 80)
+	s.do(s.clusterCommand())
 	return s
 }
 
-// cluster returns the script's first command, with a random size and random options.
-func (s *schedule) cluster() string {
+// clusterCommand returns the script's first command, with a random size and random options.
+func (s *schedule) clusterCommand() string {
 	voters := oneOf(s, 1, 2, 3, 3, 3, 4, 5, 5)
 	spares := oneOf(s, 0, 1, 1, 2)
 	if !s.allows("spares") {
@@ -117,17 +122,24 @@ func (s *schedule) cluster() string {
 		line += " check-quorum"
 	}
 	if s.oneIn(2) && s.allows("compacting") {
-		var names []string
-		for n := 1; n <= voters+spares; n++ {
-			if s.oneIn(2) {
-				names = append(names, serverName(n))
-			}
-		}
-		if len(names) > 0 {
-			line += " chunk=64 compacting=(" + strings.Join(names, ", ") + ")"
-		}
+		line += s.compactingOptions(voters + spares)
 	}
 	return line
+}
+
+// compactingOptions returns the options that make a random subset of the servers take snapshots, or "" if the
+// subset is empty. The chunks are small, so that a snapshot takes several messages.
+func (s *schedule) compactingOptions(servers int) string {
+	var names []string
+	for n := 1; n <= servers; n++ {
+		if s.oneIn(2) {
+			names = append(names, serverName(n))
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return " chunk=64 compacting=(" + strings.Join(names, ", ") + ")"
 }
 
 func (s *schedule) allows(word string) bool { return !slices.Contains(s.without, word) }
@@ -139,10 +151,10 @@ func (s *schedule) addWeight(name string, share int) {
 
 // play generates and runs the commands, and then checks that the cluster recovers.
 func (s *schedule) play() *sim.Failure {
-	length := s.IntN(256) * (1 + s.IntN(3))
+	length := s.IntN(256) * oneOf(s, 1, 2, 3)
 	for range length {
-		s.remaining--
-		if s.remaining < 0 {
+		s.leftInPhase--
+		if s.leftInPhase < 0 {
 			s.beginPhase()
 		}
 		s.do(s.nextCommand())
@@ -170,15 +182,16 @@ func (s *schedule) do(line string) {
 
 // beginPhase chooses the next phase's length and group, and may fire an election timer in the group.
 func (s *schedule) beginPhase() {
-	isRestricted := s.maxPhase > 0
-	s.remaining = 2 + s.IntN(max(10, s.maxPhase))
+	isRestricted := s.maxPhaseLength != unrestrictedPhases
+	const minLength, minSpread = 2, 10
+	s.leftInPhase = minLength + s.IntN(max(minSpread, s.maxPhaseLength))
 	s.onlyVotes = isRestricted && s.oneIn(3)
 	s.group = make([]bool, s.Stage.Servers())
 	includesAll := !isRestricted || s.oneIn(4)
 	for k := range s.group {
 		s.group[k] = includesAll || s.oneIn(2)
 	}
-	timeout := s.command("timeout")
+	timeout := s.randomCommand("timeout") // The result is "" if no server of the group can time out.
 	if timeout != "" && s.oneIn(2) {
 		s.do(timeout)
 	}

@@ -13,12 +13,13 @@ import (
 
 // This file defines Script, and the Player that executes a script's commands on a sim.Stage.
 
-// Script is a list of commands, of which the first is cluster. A command that cannot be executed has
-// no effect, so a script remains valid when the shrinker removes other commands.
+// Script is a list of commands, such as "cluster 3", "timeout n1" and "settle" (see commands.go). The first
+// command must be "cluster". A command that cannot be executed has no effect, so a script remains valid when
+// the shrinker removes other commands.
 type Script []string
 
 // ParseScript extracts the commands from a file in the format of tests/scripts. It omits comments,
-// output, queries and the word quietly.
+// output, queries such as "status", and the word "quietly" (see scenes.go).
 func ParseScript(text string) Script {
 	var s Script
 	scenes, _ := parseScenes(text)
@@ -53,7 +54,7 @@ func (s Script) Play(withRecovery bool) *sim.Failure {
 
 // Player executes a script, one command at a time.
 type Player struct {
-	Stage *sim.Stage // nil until the command cluster has run
+	Stage *sim.Stage // nil until the "cluster" command has run
 	// PromisesOnly turns off the checks of rules inside a server. The script then continues until
 	// it violates a property of the paper's Figure 3, or a guarantee to a client.
 	PromisesOnly bool
@@ -61,7 +62,7 @@ type Player struct {
 	// The following callbacks are optional.
 	Tell  func(line string)    // called with each event, as a line of a transcript
 	Watch func(sim.StageEvent) // called with each event
-	Step  func(line string)    // called by Do before each command
+	Step  func(line string)    // called by Do with each command, before the command runs
 }
 
 // play executes commands until the script ends or a check fails.
@@ -74,6 +75,7 @@ func (p *Player) play(s Script) {
 	}
 }
 
+// failed reports whether a check has failed.
 func (p *Player) failed() bool { return p.Stage != nil && p.Stage.Failure() != nil }
 
 // end releases the Stage's goroutines, and returns the check that has failed, or nil. With recovery, it first
@@ -90,14 +92,14 @@ func (p *Player) end(withRecovery bool) *sim.Failure {
 }
 
 // Do executes one line of a script. It returns the output of a query, the initial logs for the
-// command cluster, or the reason why the command had no effect.
+// "cluster" command, or the reason why the command had no effect.
 func (p *Player) Do(line string) string {
 	if p.Step != nil {
 		p.Step(line)
 	}
 	name, args, err := datadriven.ParseLine(line)
 	if err != nil {
-		return mistake + err.Error()
+		return errorPrefix + err.Error()
 	}
 	return p.Command(name, args)
 }
@@ -105,38 +107,39 @@ func (p *Player) Do(line string) string {
 // These texts appear in the output of a command that had no effect.
 const (
 	noCluster     = "a script begins with the command cluster"
-	mistake       = "error: "
+	errorPrefix   = "error: "
 	noSuchMessage = "there is no such message\n"
 )
 
 // HadNoEffect reports whether a command's output says that the command was invalid or selected no
 // message.
 func HadNoEffect(output string) bool {
-	return strings.HasPrefix(output, mistake) || strings.Contains(output, noSuchMessage)
+	return strings.HasPrefix(output, errorPrefix) || strings.Contains(output, noSuchMessage)
 }
 
 // Command is like Do, for a line that is already split into words. It parses all words before it acts,
 // so an invalid command changes nothing.
 func (p *Player) Command(name string, args []datadriven.CmdArg) (output string) {
 	command, isKnown := commands[name]
-	w := &words{left: slices.Clone(args)}
+	w := &words{unread: slices.Clone(args)}
 	switch {
 	case name == "cluster":
 		command = syntax{clusterForm, p.parseCluster}
 	case p.Stage == nil:
-		return mistake + noCluster
+		return errorPrefix + noCluster
 	case !isKnown:
 		names := slices.Sorted(maps.Keys(commands))
-		return fmt.Sprintf("%sno command %q; the commands are %s", mistake, name, strings.Join(names, ", "))
+		return fmt.Sprintf("%sno command %q; the commands are %s", errorPrefix, name, strings.Join(names, ", "))
 	default:
 		w.clusterSize = p.Stage.Servers()
 	}
 	// The parser panics with a usageError if the arguments are invalid (parse.go).
 	defer func() {
 		switch caught := recover().(type) {
-		case nil:
+		case nil: // The command was valid.
 		case usageError:
-			output = strings.TrimSpace(fmt.Sprintf("%s%s; usage: %s %s", mistake, caught, name, command.form))
+			usage := strings.TrimSpace(name + " " + command.form)
+			output = fmt.Sprintf("%s%s; usage: %s", errorPrefix, caught, usage)
 		default:
 			panic(caught)
 		}
@@ -146,13 +149,13 @@ func (p *Player) Command(name string, args []datadriven.CmdArg) (output string) 
 	return do(p.Stage)
 }
 
-// parseCluster parses the command cluster, whose action replaces the Player's Stage.
+// parseCluster parses the "cluster" command, whose action replaces the Player's Stage.
 func (p *Player) parseCluster(w *words) action {
-	o := w.cluster()
+	o := w.clusterOptions()
 	o.Tell, o.Watch = p.Tell, p.Watch
 	o.PromisesOnly = p.PromisesOnly
 	return func(*sim.Stage) string {
-		p.end(false) // A script may start over with another cluster.
+		p.end(WithoutRecovery) // A script may start over with another cluster.
 		p.Stage = sim.NewStage(o)
 		return p.Stage.Logs()
 	}

@@ -36,14 +36,15 @@ func isOnlyVoter(n sim.ServerState) bool { return n.Voter && len(n.Voters) == 1 
 // playground's puzzles change the code that computes the quorum.
 func majorityOf(n sim.ServerState) int { return len(n.Voters)/2 + 1 }
 
-// isBehind reports whether a candidate's log is less up-to-date than the voter's log (§5.4.1). The event has the
-// candidate's lastLogIndex in Index, and its lastLogTerm in Of.
-func isBehind(request raft.Event, voter sim.ServerState) bool {
-	last, lastTerm := lastEntry(voter)
-	if request.Of != lastTerm {
-		return request.Of < lastTerm
+// isBehind reports whether a candidate's log is less up-to-date than the voter's log (§5.4.1). The event is the
+// voter's decision on the candidate's request.
+func isBehind(decision raft.Event, voter sim.ServerState) bool {
+	candidateLastIndex, candidateLastTerm := decision.Index, decision.Of
+	voterLastIndex, voterLastTerm := lastEntry(voter)
+	if candidateLastTerm != voterLastTerm {
+		return candidateLastTerm < voterLastTerm
 	}
-	return request.Index < last
+	return candidateLastIndex < voterLastIndex
 }
 
 // lastEntry returns the index and the term of the last entry in the log of n, or zeros if the log is empty.
@@ -52,6 +53,7 @@ func lastEntry(n sim.ServerState) (raft.Index, raft.Term) {
 	return last, termAt(n.Log, last)
 }
 
+// noEntry is the term of a missing entry. Every real entry has a term of at least 1.
 const noEntry raft.Term = 0
 
 // termAt returns the term of the entry at index i, or noEntry if the log has no such entry.
@@ -65,5 +67,7 @@ func termAt(log []sim.EntryState, i raft.Index) raft.Term {
 // isWrite reports whether an entry holds a client's write, such as x=1. It excludes the values that the simulator
 // has made up for the initial logs, which contain an @.
 func isWrite(entry sim.EntryState) bool {
-	return strings.Contains(entry.Text, "=") && !strings.Contains(entry.Text, "@")
+	isAssignment := strings.Contains(entry.Text, "=")
+	isMadeUp := strings.Contains(entry.Text, "@")
+	return isAssignment && !isMadeUp
 }

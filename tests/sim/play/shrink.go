@@ -16,19 +16,13 @@ import (
 // fail, the result is s and nil.
 //
 // The search tries many edits, and keeps each edit after which the script still fails (delta debugging;
-// DEMi, Scott et al., NSDI '16):
-//
-//  1. It removes the commands after the failure, all commands of one name, and whole servers.
-//  2. It removes blocks of commands: half of the script, then a quarter, down to single commands.
-//  3. It simplifies the arguments of each command.
-//  4. It removes a server's commands within a block, removes pairs of commands, and replaces a block
-//     with a single timer.
-//
-// It repeats steps 2 to 4 until the script no longer changes or the budget is used up.
+// DEMi, Scott et al., NSDI '16). The method shrink lists the edits.
 //
 // The budget limits the total number of commands that the search executes. It counts commands rather than time,
 // so that a script always shrinks to the same result.
 func (s Script) ShrinkWithin(budget int) (Script, *sim.Failure) {
+	// A script that passes by itself may still fail in recovery, the phase after its last command in which all
+	// faults end. Recovery is expensive, so the search includes it only if the failure needs it.
 	original := s.Play(WithoutRecovery)
 	needsRecovery := original == nil
 	if needsRecovery {
@@ -37,8 +31,14 @@ func (s Script) ShrinkWithin(budget int) (Script, *sim.Failure) {
 	if original == nil {
 		return s, nil
 	}
-	fails := func(candidate Script, withRecovery bool) bool { return candidate.failsLike(original, withRecovery) }
-	sh := &shrinker{script: s, fails: fails, needsRecovery: needsRecovery, budget: budget}
+	sh := &shrinker{
+		script:        s,
+		needsRecovery: needsRecovery,
+		budget:        budget,
+		failsLikeOriginal: func(candidate Script, withRecovery bool) bool {
+			return candidate.failsLike(original, withRecovery)
+		},
+	}
 	sh.shrink()
 	return sh.script, sh.script.Play(sh.needsRecovery)
 }
@@ -49,60 +49,47 @@ func (s Script) failsLike(original *sim.Failure, withRecovery bool) bool {
 	return f != nil && isSameFailure(f, original)
 }
 
-var digits = regexp.MustCompile(`\d+`)
+// numberPattern matches the numbers in a message, such as terms and indexes, which change as a script shrinks.
+var numberPattern = regexp.MustCompile(`\d+`)
 
-// isSameFailure reports whether a and b are failures of the same kind and check. Two panics must also
-// have the same message, ignoring the numbers in it.
+// isSameFailure reports whether a and b are failures of the same kind and check. All panics count as one
+// check, so two panics must also have the same message, ignoring the numbers in it.
 func isSameFailure(a, b *sim.Failure) bool {
 	if a.Kind != b.Kind || a.Check != b.Check {
 		return false
 	}
-	message := func(f *sim.Failure) string { return digits.ReplaceAllString(firstLine(f.Detail), "#") }
-	return a.Check != "panic" || message(a) == message(b)
+	if a.Check != "panic" {
+		return true
+	}
+	message := func(f *sim.Failure) string { return numberPattern.ReplaceAllString(firstLine(f.Detail), "#") }
+	return message(a) == message(b)
 }
 
 // shrinker is the state of one search.
 type shrinker struct {
-	script        Script // the best failing script so far
-	fails         func(s Script, withRecovery bool) bool
+	script        Script          // the best failing script so far
 	needsRecovery bool            // whether the script fails only in the recovery after its last command
 	tried         map[string]bool // the texts of the scripts that were tried and did not fail
 	budget        int             // the number of commands that the search may still execute
-}
 
-// These constants are the approximate costs of starting a cluster and of recovery, in commands.
-const startCost, recoveryCost = 10, 200
-
-// try runs s and reports whether it fails. If so, s becomes the best script. Once the budget is used up,
-// try always returns false.
-func (sh *shrinker) try(s Script) bool {
-	if sh.budget <= 0 || !s.startsWithCluster() {
-		return false
-	}
-	text := strings.Join(s, "\n")
-	if sh.tried[text] {
-		return false
-	}
-	sh.budget -= startCost + len(s)
-	if sh.needsRecovery {
-		sh.budget -= recoveryCost
-	}
-	if !sh.fails(s, sh.needsRecovery) {
-		sh.tried[text] = true
-		return false
-	}
-	sh.script = s
-	return true
+	// failsLikeOriginal plays a script, and reports whether it has the failure that the search must preserve.
+	failsLikeOriginal func(s Script, withRecovery bool) bool
 }
 
 // shrink runs the passes, with the cheap and coarse passes first.
 func (sh *shrinker) shrink() {
 	sh.tried = map[string]bool{}
+
+	// Make the script end with its failure, and give each delivered message a command that can be removed.
 	sh.recoverInScript()
 	sh.truncate()
 	sh.splitDeliveries()
+
+	// Remove large parts: all commands with one name, and whole servers.
 	sh.removeByName()
 	sh.removeServers()
+
+	// One edit often makes another possible, so repeat the finer passes until they change nothing.
 	for {
 		before := sh.script
 		sh.removeBlocks()
@@ -115,7 +102,34 @@ func (sh *shrinker) shrink() {
 			break
 		}
 	}
+
+	// A simplified command has fewer filters, and may deliver more messages than the failure needs.
 	sh.narrowDeliveries()
+}
+
+// These constants are the approximate costs of starting a cluster and of recovery, in commands.
+const startCost, recoveryCost = 10, 200
+
+// try runs s and reports whether it fails like the original. If so, s becomes the best script. Once the
+// budget is used up, try always returns false.
+func (sh *shrinker) try(s Script) bool {
+	if sh.budget <= 0 || !s.startsWithCluster() {
+		return false
+	}
+	text := strings.Join(s, "\n")
+	if sh.tried[text] {
+		return false
+	}
+	sh.budget -= startCost + len(s)
+	if sh.needsRecovery {
+		sh.budget -= recoveryCost
+	}
+	if !sh.failsLikeOriginal(s, sh.needsRecovery) {
+		sh.tried[text] = true
+		return false
+	}
+	sh.script = s
+	return true
 }
 
 // replace tries to replace sh.script[from:to] with a single command.

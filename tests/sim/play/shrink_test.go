@@ -41,7 +41,7 @@ func longScriptWithTwoLeaders() Script {
 func TestShrunkScriptHasOnlyNeededCommands(t *testing.T) {
 	long := longScriptWithTwoLeaders()
 	shrink := func() Script {
-		sh := &shrinker{script: long, fails: hasTwoLeaders, budget: ampleBudget}
+		sh := &shrinker{script: long, failsLikeOriginal: hasTwoLeaders, budget: ampleBudget}
 		sh.shrink()
 		return sh.script
 	}

@@ -8,7 +8,9 @@ import (
 
 // This file has the passes of the shrinker (shrink.go). Each pass proposes edits of one kind to the method try,
 // which keeps an edit only if the script still fails. So the script may get shorter in the middle of a loop.
-// The passes never remove the command cluster, at index 0.
+// The passes never remove the "cluster" command at index 0, so most loops begin or end at index 1.
+//
+// A block is a range of consecutive commands.
 
 // recoverInScript tries to move a failure into the script, where a reader can see its cause, if the failure
 // occurs only in the recovery after the last command. It appends commands that end all faults and, if necessary,
@@ -17,15 +19,18 @@ func (sh *shrinker) recoverInScript() {
 	if !sh.needsRecovery {
 		return
 	}
-	sh.needsRecovery = false
-	defer clear(sh.tried) // A script that passes without recovery may still fail with it.
-	atAll := func(command string) string {
+	sh.needsRecovery = false // The attempts below must fail without recovery.
+	defer clear(sh.tried)    // A script that passes without recovery may still fail with it.
+	onAllServers := func(command string) string {
 		for n := 1; n <= sh.script.serverCount(); n++ {
 			command += " " + serverName(n)
 		}
 		return command
 	}
-	endOfFaults := Script{"heal", atAll("fast"), atAll("start"), "settle", atAll("heartbeat"), "settle"}
+	endOfFaults := Script{
+		"heal", onAllServers("fast"), onAllServers("start"), // Restore the links, the disks and the servers.
+		"settle", onAllServers("heartbeat"), "settle", // Let the followers catch up.
+	}
 	longer := slices.Concat(sh.script, endOfFaults)
 	if sh.try(longer) {
 		return
@@ -38,10 +43,10 @@ func (sh *shrinker) recoverInScript() {
 			return
 		}
 	}
-	sh.needsRecovery = true
+	sh.needsRecovery = true // No attempt has failed, so the script is unchanged.
 }
 
-// truncate finds the shortest failing prefix of the script by binary search.
+// truncate removes the commands after the failure. It finds a short failing prefix by binary search.
 func (sh *shrinker) truncate() {
 	low, high := 1, len(sh.script)
 	for low < high {
@@ -72,6 +77,7 @@ func (s Script) singleDeliveries() [][]string {
 		single := []string{line}
 		if name := commandName(line); name == "deliver" || name == "settle" {
 			single = nil
+			// The Stage calls Arriving for each message that it delivers, with the filters that select the message.
 			p.Stage.Arriving = func(which sim.Select) { single = append(single, "deliver "+which.String()) }
 		}
 		p.Do(line)
@@ -107,14 +113,17 @@ func (sh *shrinker) removeServers() {
 		}
 	}
 	for a := sh.script.serverCount(); a > 1; a-- {
-		for b := a - 1; b >= 1 && a <= sh.script.serverCount(); b-- {
+		for b := a - 1; b >= 1; b-- {
+			if a > sh.script.serverCount() {
+				break // After a removal, no server has this number.
+			}
 			sh.removeTwoServers(a, b)
 		}
 	}
 }
 
-// removeTwoServers tries to remove server a, either alone or together with server b. A removed
-// server's commands are either dropped or given to another server, its heir.
+// removeTwoServers tries to remove server a, either alone or together with server b. Another server, the heir,
+// may take over a removed server's commands. The loops begin with noServer as the heir, which drops the commands.
 func (sh *shrinker) removeTwoServers(a, b int) {
 	for heirA := noServer; heirA < a; heirA++ {
 		withoutA := sh.script.withoutServer(a, heirA)
@@ -184,7 +193,7 @@ func (sh *shrinker) removePairs() {
 		for b := a - 1; b >= 1; b-- {
 			candidate := slices.Concat(sh.script[:b], sh.script[b+1:a], sh.script[a+1:])
 			if sh.try(candidate) {
-				a = min(a, len(sh.script)) // Keep a within the shorter script.
+				a = min(a, len(sh.script)) // The loop's next value of a must be within the shorter script.
 				break
 			}
 		}
@@ -196,8 +205,9 @@ func (sh *shrinker) removePairs() {
 func (sh *shrinker) removeServerInBlock() {
 	for n := 1; n <= sh.script.serverCount(); n++ {
 		for from := 1; from < len(sh.script); from++ {
-			for to := len(sh.script); to > from+1; to = min(to-1, len(sh.script)) {
+			for to := len(sh.script); to > from+1; {
 				sh.removeMatching(from, to, func(line string) bool { return mentions(line, n) })
+				to = min(to-1, len(sh.script)) // The script may have become shorter.
 			}
 		}
 	}

@@ -17,7 +17,8 @@ func Listed(words []string) string {
 	return strings.Join(words[:last], ", ") + " and " + words[last]
 }
 
-// paragraph breaks a text into lines that fit the width of a diagram, even as comments in a script.
+// paragraph breaks a text into unindented lines that fit the width of a diagram. It leaves room for the "# "
+// that turns a line into a comment of a script.
 func paragraph(text string) string {
 	lines := wrap(text, diagramWidth-len("# "))
 	for k := range lines {
@@ -26,8 +27,8 @@ func paragraph(text string) string {
 	return strings.Join(lines, "\n")
 }
 
-// wrap breaks a text into lines of the given width, and indents all lines but the first. A line may end with
-// a space, which does not count. A word that is too long for a line is cut off with an ellipsis.
+// wrap breaks a text into lines of the given width, and indents all lines but the first. A space at the end of a
+// line does not count toward the width. A word that is too long for a line is cut off with an ellipsis.
 func wrap(text string, width int) []string {
 	const indent, ellipsis = "    ", "… "
 	longestWord := width - len(indent)
@@ -60,7 +61,7 @@ func choose(condition bool, ifTrue, ifFalse string) string {
 	return ifFalse
 }
 
-// Servers are numbered from 1, so 0 stands for no server.
+// noServer takes the place of a server's number where there is no server. Servers are numbered from 1.
 const noServer = 0
 
 // serverName returns the name by which a script refers to a server, such as n2.

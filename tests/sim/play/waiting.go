@@ -9,10 +9,10 @@ import (
 	"dbdb/tests/sim"
 )
 
-// This file explains to the playground's user what a server is waiting for at the end of a step: votes, its
+// This file explains to the playground's user what a server is waiting for after a command: votes, its
 // disk, or the replies that let it commit. A sentence with "although" points to a fault in the Raft code.
 
-// whyWaiting explains what each server is waiting for. It covers only servers at which one of the step's
+// whyWaiting explains what each server is waiting for. It covers only servers at which one of the command's
 // events happened.
 func (w *witness) whyWaiting(servers []sim.ServerState, events []Event) (all []string) {
 	for _, n := range servers {
@@ -39,16 +39,18 @@ func (w *witness) whyWaiting(servers []sim.ServerState, events []Event) (all []s
 	return all
 }
 
-// whyNotElected explains what a candidate is waiting for.
+// whyNotElected explains what a candidate is waiting for: first its disk, to make its own vote durable, and then
+// the votes of other servers.
 func (w *witness) whyNotElected(n sim.ServerState) string {
-	own, isCast := w.findVote(n.Name, n.Name, n.Term)
+	ownVote, isCast := w.findVote(n.Name, n.Name, n.Term)
 	isDurable := n.Disk.Term == n.Term && n.Disk.Vote == n.Vote
+	waitsForDisk := isCast && !isDurable
 	switch {
-	case isCast && !isDurable && own.isSent:
+	case waitsForDisk && ownVote.isSent:
 		return "has requested votes, although its own vote is not durable"
-	case isCast && !isDurable && isOnlyVoter(n):
+	case waitsForDisk && isOnlyVoter(n):
 		return "wins once its own vote is durable"
-	case isCast && !isDurable:
+	case waitsForDisk:
 		return "requests votes once its own vote is durable"
 	case n.Votes >= majorityOf(n):
 		const format = "is still a candidate, although it has counted the votes of %d of %d servers"
@@ -57,23 +59,27 @@ func (w *witness) whyNotElected(n sim.ServerState) string {
 	return fmt.Sprintf("has counted %d of the %d votes that it needs", n.Votes, n.Quorum)
 }
 
-// whyNoReply explains what has become of the last message that a follower received in a step. It
+// whyNoReply explains what has become of the last message that a follower received during a command. It
 // returns "" unless the follower has unsynced state, for which its reply must wait.
 func whyNoReply(n sim.ServerState, events []Event) string {
 	var request, reply Event
 	for _, e := range events {
-		if e.At == n.Number && e.Kind == string(sim.Received) {
+		isArrival := e.At == n.Number && e.Kind == string(sim.Received)
+		answersRequest := e.About != 0 && e.About == request.ID // About is the ID of a reply's request.
+		if isArrival {
 			request, reply = e, Event{}
-		} else if e.About != 0 && e.About == request.ID {
+		} else if answersRequest {
 			reply = e
 		}
 	}
+	hasUnsyncedState := n.Disk.Lags
 	needsDisk := request.Label == "RequestVote" || request.Label == "AppendEntries"
-	isRefusal := strings.Contains(reply.Text, "refused")
+	isRefusal := strings.Contains(reply.Text, "refused") // A refusal promises neither a vote nor an entry.
+	hasReplied := reply.ID != 0
 	switch {
-	case !n.Disk.Lags || !needsDisk || isRefusal:
+	case !hasUnsyncedState || !needsDisk || isRefusal:
 		return ""
-	case reply.ID != 0:
+	case hasReplied:
 		return "has replied, although its state is not synced to disk"
 	}
 	return "replies once its state is synced to disk"
@@ -94,7 +100,8 @@ func whyUncommitted(leader sim.ServerState) (all []string) {
 		next++
 	}
 
-	// An older entry that is already on a majority looks committed, so the latest such entry gets a sentence.
+	// An entry of an earlier term that is already on a majority looks committed, as in the paper's Figure 8. The
+	// latest such entry gets a sentence of its own.
 	for i := next; i > leader.Commit; i-- {
 		count, voters := countReplicas(leader, i)
 		if count >= leader.Quorum && isOld(i) {
@@ -137,8 +144,8 @@ func countReplicas(leader sim.ServerState, i raft.Index) (count, voters int) {
 	return count, voters
 }
 
-// whyFollowersLag explains why followers do not know of a commit that the leader has made in this step. It
-// returns "" if there is no such commit, or no such follower.
+// whyFollowersLag explains why followers do not know of a commit that the leader has made during a command.
+// It returns "" if there is no such commit, or no such follower.
 func whyFollowersLag(leader sim.ServerState, servers []sim.ServerState, events []Event) string {
 	isCommit := func(e Event) bool { return e.At == leader.Number && e.Rule == string(raft.RuleCommit) }
 	unaware := unawareFollowers(leader, servers)
@@ -153,10 +160,11 @@ func whyFollowersLag(leader sim.ServerState, servers []sim.ServerState, events [
 // that it is committed. It leaves out a removed server, to which the leader sends nothing more.
 func unawareFollowers(leader sim.ServerState, servers []sim.ServerState) (names []string) {
 	i := int(leader.Commit)
+	hasEntry := func(n sim.ServerState) bool { return len(n.Log) >= i && n.Log[i-1] == leader.Log[i-1] }
 	for _, n := range servers {
 		isUnaware := n.Role == roleFollower && n.Term == leader.Term && n.Commit < leader.Commit
 		isPeer := slices.ContainsFunc(leader.Peers, func(p sim.PeerState) bool { return string(p.Name) == n.Name })
-		if isUnaware && isPeer && len(n.Log) >= i && n.Log[i-1] == leader.Log[i-1] {
+		if isUnaware && isPeer && hasEntry(n) {
 			names = append(names, n.Name)
 		}
 	}

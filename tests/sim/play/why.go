@@ -9,6 +9,9 @@ import (
 
 // This file explains to the playground's user why a server has rejected a request. The Raft code may be faulty,
 // so a reason is given only if the server's state or the witness's record (witness.go) bears it out.
+//
+// In each function, n is the rejecting server, and e.Peer is the sender of the request. If the request
+// names an entry that matters for the rejection, e.Index is the entry's index, and e.Of is its term.
 
 // rejections are the rules that whyRejected explains.
 var rejections = []raft.Rule{
@@ -33,12 +36,15 @@ func (w *witness) whyRejected(e raft.Event, n sim.ServerState) string {
 	case raft.RulePreVoteDeferred:
 		return fmt.Sprintf("%s refuses %s's pre-vote: %s", n.Name, e.Peer, whyDeferred(e, n))
 	}
-	return w.whyNoVote(e, n)
+	return w.whyNoVote(e, n) // The rule is RuleVoteRefused or RulePreVoteRefused.
 }
 
 // whyDeferred explains why n refuses a pre-vote although the pre-candidate's term and log would do. The event
-// does not say which of three causes applies. Only a follower waits for slow disks, only a pre-candidate breaks
-// a tie between voters, and a voter in any role goes before a server that is no voter.
+// does not say which of three causes applies, so whyDeferred tells them apart by the servers' roles:
+//
+//   - A follower waits for an election whose votes slow disks may still be saving.
+//   - A pre-candidate breaks a tie with another voter by their IDs.
+//   - A voter, in any role, goes before a server that is no voter and has an equal log.
 func whyDeferred(e raft.Event, n sim.ServerState) string {
 	isFollower := e.State == raft.Follower
 	isPeerVoter := hasVoter(n, string(e.Peer))
@@ -60,7 +66,7 @@ func (w *witness) whyNoVote(e raft.Event, n sim.ServerState) string {
 	refusal := fmt.Sprintf("%s does not vote for %s", n.Name, e.Peer)
 	isRealVote := e.Rule == raft.RuleVoteRefused // votedFor does not matter for a pre-vote.
 	hasOtherVote := isRealVote && n.Vote != "" && n.Vote != e.Peer
-	_, isCast := w.findVote(n.Name, string(n.Vote), n.Term)
+	_, isCast := w.findVote(n.Name, string(n.Vote), n.Term) // Faulty code may keep a votedFor of an earlier term.
 	_, lastTerm := lastEntry(n)
 	switch {
 	case hasOtherVote && isCast:

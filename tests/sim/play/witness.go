@@ -23,7 +23,7 @@ type witness struct {
 
 	// leaderLogs holds each leader's log as it was at its latest AppendEntries. That request may arrive long
 	// after the leader's log has changed.
-	leaderLogs map[reign][]sim.EntryState
+	leaderLogs map[leaderTerm][]sim.EntryState
 }
 
 // arrival is a received message, with the state of its receiver just before.
@@ -32,8 +32,8 @@ type arrival struct {
 	before  sim.ServerState
 }
 
-// reign identifies a leader in one term.
-type reign struct {
+// leaderTerm identifies a leader in one term.
+type leaderTerm struct {
 	leader string
 	term   raft.Term
 }
@@ -43,15 +43,18 @@ type reign struct {
 type vote struct {
 	voter, candidate string
 	term             raft.Term
-	request          int // the ID of the RequestVote, or 0 for a candidate's own vote
+	requestID        int // the message ID of the RequestVote, or noRequest
 	// isSent is set once the voter has told another server. Until then, a correct server may forget the vote
 	// in a crash.
 	isSent bool
 }
 
-// see notes an event, and returns its JSON form, with the reason for it in Event.Account. The caller must pass
-// every event of the stage, at the moment when it happens.
-func (w *witness) see(stage *sim.Stage, e sim.StageEvent) Event {
+// noRequest is the requestID of a candidate's vote for itself.
+const noRequest = 0
+
+// observe records an event, and returns its JSON form, with the reason for it in Event.Account. The caller must
+// pass every event of the stage, at the moment when it happens.
+func (w *witness) observe(stage *sim.Stage, e sim.StageEvent) Event {
 	event := eventOf(e)
 	if stage == nil { // The first cluster is still starting.
 		return event
@@ -61,7 +64,7 @@ func (w *witness) see(stage *sim.Stage, e sim.StageEvent) Event {
 			stage:      stage,
 			arrivals:   map[int]arrival{},
 			lastRules:  map[int]raft.Rule{},
-			leaderLogs: map[reign][]sim.EntryState{},
+			leaderLogs: map[leaderTerm][]sim.EntryState{},
 		}
 	}
 	switch e.Kind {
@@ -79,11 +82,13 @@ func (w *witness) see(stage *sim.Stage, e sim.StageEvent) Event {
 // noteMessage records the log behind an AppendEntries, and marks each vote that a message reveals.
 func (w *witness) noteMessage(e sim.StageEvent) {
 	if e.Kind == sim.Sent && e.Label == "AppendEntries" {
-		w.leaderLogs[reign{e.At.Name, e.Term}] = w.stage.State(e.At.Number).Log
+		w.leaderLogs[leaderTerm{leader: e.At.Name, term: e.Term}] = w.stage.State(e.At.Number).Log
 	}
 	for k, v := range w.votes {
-		isReply := v.request != 0 && v.request == e.Request
-		isOwnRequest := v.request == 0 && e.Label == "RequestVote" && v.voter == e.At.Name && v.term == e.Term
+		// A voter reveals its vote in its reply. A candidate reveals its vote for itself by requesting votes.
+		isOwnVote := v.requestID == noRequest
+		isReply := !isOwnVote && v.requestID == e.Request
+		isOwnRequest := isOwnVote && e.Label == "RequestVote" && v.voter == e.At.Name && v.term == e.Term
 		if isReply || isOwnRequest {
 			w.votes[k].isSent = true
 		}
@@ -95,7 +100,8 @@ func (w *witness) noteRule(e sim.StageEvent) {
 	w.lastRules[e.At.Number] = e.Event.Rule
 	switch e.Event.Rule {
 	case raft.RuleCampaign:
-		if string(w.stage.State(e.At.Number).Vote) == e.At.Name {
+		hasVotedForItself := string(w.stage.State(e.At.Number).Vote) == e.At.Name // Faulty code may omit the vote.
+		if hasVotedForItself {
 			w.votes = append(w.votes, vote{voter: e.At.Name, candidate: e.At.Name, term: e.Event.Term})
 		}
 	case raft.RuleVoteGranted:
@@ -104,7 +110,7 @@ func (w *witness) noteRule(e sim.StageEvent) {
 			voter:     e.At.Name,
 			candidate: request.Peer.Name,
 			term:      request.Term,
-			request:   request.Message,
+			requestID: request.Message,
 		})
 	}
 }
