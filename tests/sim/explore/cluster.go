@@ -14,24 +14,25 @@ const maxInFlight = 2
 // cluster is a state of the whole cluster. A search stores millions of states, so a state holds only
 // handles, which are indexes into the explorer's tables (intern.go). An assignment copies a whole state.
 type cluster struct {
-	servers [maxServers]handle
+	servers [maxServers]handle // in the order of ids; the slots beyond the level's servers hold none
 	// messages holds the messages in flight. The array is sorted, so that the same messages always give
-	// the same array. Its free slots, which hold none, therefore come first.
+	// the same array. Its free slots, which hold the handle none (0), therefore come first.
 	messages [maxInFlight]handle
-	history  handle
+	history  handle // the facts about the past that the checks need (properties.go)
 
 	// These fields count the crashes and membership changes so far, which the level limits.
 	crashes, changes uint8
 }
 
-// hasRoom reports whether fewer than limit messages are in flight.
+// hasRoom reports whether fewer than limit messages are in flight. The messages fill the array from its
+// end, so it suffices to look at the slot that is limit places from the end.
 func (c *cluster) hasRoom(limit int) bool { return c.messages[maxInFlight-limit] == none }
 
 func (c *cluster) addMessage(m handle) { c.replaceMessage(none, m) }
 
 func (c *cluster) removeMessage(m handle) { c.replaceMessage(m, none) }
 
-// replaceMessage does nothing if the old message is not in flight.
+// replaceMessage replaces one message, and keeps the array sorted. It does nothing if old is not in the array.
 func (c *cluster) replaceMessage(old, replacement handle) {
 	k := slices.Index(c.messages[:], old)
 	if k >= 0 {
@@ -58,6 +59,7 @@ func (x *explorer) initialState() cluster {
 		s.readCore()
 		c.servers[index] = x.internServer(s)
 	}
-	c.history = x.internHistory(&history{leaders: make([]raft.NodeID, x.level.Terms+1)})
+	noLeaders := make([]raft.NodeID, x.level.Terms+1) // The slice is indexed by term.
+	c.history = x.internHistory(&history{leaders: noLeaders})
 	return c
 }

@@ -2,7 +2,7 @@
 // and checks the safety properties of Figure 3 in each: Election Safety, Leader Append-Only,
 // Log Matching, Leader Completeness and State Machine Safety. Some levels also check that a read
 // index, which a follower gets without a round of heartbeats, is never stale.
-// The simulator runs long histories at random; this package runs all short histories.
+// The simulator tries long sequences of events at random; this package tries all short sequences.
 //
 //	make explore                      all levels, in a few minutes
 //	make explore LEVEL=figure-8       one level
@@ -15,6 +15,8 @@
 //   - The core is the production Raft code, a raft.Raft. It does no I/O, and can be cloned.
 //   - An event happens to one server. For example, a timer fires or a message arrives.
 //   - A transition is an event, together with one state of the cluster that can follow the event.
+//   - A history holds facts about the past that the checks need, such as the leader of each term. It is
+//     a part of the cluster's state, but no server can see it.
 //   - A handle is a small number that stands for a server's state, a message or a history.
 //
 // # Reading order
@@ -25,7 +27,8 @@
 //	event.go        the kinds of events
 //	transitions.go  the states that can follow a state
 //	server.go       a state of one server: its core and its disk
-//	driver.go       the effect of an event on one server
+//	outcome.go      the effect of an event on one server
+//	driver.go       the code that passes an event to the core, and does its I/O
 //	message.go      requests and replies in flight
 //	properties.go   the properties of Figure 3
 //	reads.go        a follower's read

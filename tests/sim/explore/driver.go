@@ -1,96 +1,29 @@
 package explore
 
 import (
-	"fmt"
 	"slices"
 
 	"dbdb/raft"
 )
 
-// This file computes the effect of one event on one server, by running the production core on a copy of
-// the server's state.
-
-// input is an event, and the state of the server to which the event happens.
-type input struct {
-	server handle
-	event
-}
-
-// outcome is the result of an input.
-type outcome struct {
-	next        handle    // the server's new state, or none if the core has rejected the event or panicked
-	sent        []handle  // the messages that the server sends
-	endedEpochs serverSet // the peers whose replies to earlier AppendEntries the server no longer wants
-	violation   error     // a failed assertion in the core, or a violation of Leader Append-Only
-}
-
-// outcomeOf computes each outcome only once. That is correct because the core is deterministic.
-func (x *explorer) outcomeOf(server handle, e event) outcome {
-	key := input{server, e}
-	o, isKnown := x.outcomes[key]
-	if !isKnown {
-		o = x.computeOutcome(x.servers.get(server), e)
-		x.outcomes[key] = o
-	}
-	return o
-}
-
-func (x *explorer) computeOutcome(before *server, e event) (o outcome) {
-	defer func() {
-		if failure := recover(); failure != nil {
-			o = outcome{violation: fmt.Errorf("assertion: %v", failure)}
-		}
-	}()
-	d := &driver{explorer: x, server: *before, index: int(e.at)}
-	d.core = before.core.Clone()
-	err := d.handleEvent(e)
-	if err != nil {
-		return outcome{next: none} // The core may reject a command or a membership change.
-	}
-	d.flush()
-
-	after := d.server
-	after.readCore()
-	if x.level.Reads {
-		after.readReplies = readReplies(after.core)
-	}
-	for _, m := range d.sent {
-		if request := m.call.AppendEntries; request != nil && !m.isReply {
-			// The message keeps only whether its epoch has ended, and not the epoch (see withEpoch).
-			m.abandoned = after.Term != request.Term || after.epoch(m.to) != request.Session
-			request.Session = 0
-		}
-		o.sent = append(o.sent, x.internMessage(m))
-	}
-	o.next = x.internServer(&after)
-	o.endedEpochs = endedEpochs(before, &after)
-	o.violation = checkAppendOnly(before, &after)
-	return o
-}
-
-// endedEpochs returns the peers to which a leader was replicating in an epoch that is now over.
-func endedEpochs(before, after *server) (peers serverSet) {
-	for peer := range ids {
-		epoch := before.epoch(peer)
-		isSame := after.epoch(peer) == epoch && after.Term == before.Term
-		if epoch != 0 && !isSame {
-			peers.add(peer)
-		}
-	}
-	return peers
-}
+// This file runs the production Raft code, called the core, on one event. The core does no I/O, so a driver does
+// the I/O for it: the driver writes to the model's disk, and collects the messages that the core sends.
 
 // driver passes an event to a core, and carries out the writes and sends that the core asks for. In a real
 // node, package replica has that job.
 type driver struct {
-	*explorer
+	level    Level
+	messages *table[*message] // resolves the handle of an event's message
+	index    int              // the server's index in ids
+
+	// The driver changes the fields core, disk and unsynced of this copy of the server's state.
 	server
-	index        int // the server's index in ids
-	sent         []*message
-	pendingReply *message // a reply that must wait until the server's writes are synced
+
+	sent         []*message // the messages that the event has caused so far
+	pendingReply *message   // a reply that must wait until the server's writes are synced
 }
 
-// handleEvent returns an error if the core rejects the event.
+// handleEvent passes an event to the core. It returns an error if the core rejects a command or a membership change.
 func (d *driver) handleEvent(e event) (err error) {
 	switch e.kind {
 	case timeout:
@@ -105,7 +38,7 @@ func (d *driver) handleEvent(e event) (err error) {
 		_, _, err = d.core.RemoveServer(ids[e.peer])
 	case synced:
 		d.sync()
-	case crash:
+	case crash: // The server restarts at once, from its synced state.
 		d.core = raft.New(d.level.config(d.index), d.disk)
 		d.unsynced = nil
 	case deliver:
@@ -122,6 +55,7 @@ func (d *driver) handleEvent(e event) (err error) {
 	return err
 }
 
+// handleReply passes a reply to the core, together with the request that it answers.
 func (d *driver) handleReply(m *message) {
 	if m.call.RequestVote != nil {
 		d.core.HandleRequestVoteReply(ids[m.from], *m.call.RequestVote, m.voteReply)
@@ -130,6 +64,8 @@ func (d *driver) handleReply(m *message) {
 	}
 }
 
+// handleRequest passes a request to the core. The reply must wait until the server's writes are synced, unless
+// the core says that the reply depends on none of those writes.
 func (d *driver) handleRequest(m *message) {
 	call := m.call
 	reply := &message{from: m.to, to: m.from, call: call, isReply: true, abandoned: m.abandoned}
@@ -152,21 +88,26 @@ func (d *driver) handleRequest(m *message) {
 	}
 }
 
-// flush carries out the core's effects until none is left, as Replica.Flush does. Only a crash can reveal
-// that a write was not synced, so in a level without crashes, the disk syncs at once.
+// flush carries out the writes and sends that the core asks for, until none is left, as Replica.Flush does.
+//
+// In a level without crashes, the disk syncs at once, which saves states. Only levels with crashes explore what
+// happens while a write is pending.
 func (d *driver) flush() {
 	for {
 		effects := d.core.Effects()
-		if effects.Save.Seq != 0 {
+		hasWrite := effects.Save.Seq != 0
+		if hasWrite {
 			// Clip forces a copy, because the server's previous state shares the slice.
 			d.unsynced = append(slices.Clip(d.unsynced), effects.Save)
 		}
 		waitsForDisk := len(d.unsynced) > 0 && d.level.Crashes > 0
 		for _, call := range effects.Send {
-			d.sent = append(d.sent, &message{from: d.index, to: indexOf(call.To), call: call})
+			d.sent = append(d.sent, d.newRequest(call))
 		}
-		for _, call := range effects.SendAfter {
-			d.sent = append(d.sent, &message{from: d.index, to: indexOf(call.To), call: call, held: waitsForDisk})
+		for _, call := range effects.SendAfter { // These requests may leave only after the writes are synced.
+			request := d.newRequest(call)
+			request.held = waitsForDisk
+			d.sent = append(d.sent, request)
 		}
 		if d.pendingReply != nil {
 			d.pendingReply.held = waitsForDisk
@@ -179,6 +120,10 @@ func (d *driver) flush() {
 			return
 		}
 	}
+}
+
+func (d *driver) newRequest(call raft.Call) *message {
+	return &message{from: d.index, to: indexOf(call.To), call: call}
 }
 
 // sync makes all pending writes durable, and then tells the core.

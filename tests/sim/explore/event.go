@@ -2,7 +2,8 @@ package explore
 
 // This file lists the events that can happen to a server in the model.
 
-// event is one input to one server. It has no pointers, so that equal events are equal map keys.
+// event is one input to one server. Only some kinds use peer or message, and the others leave these fields
+// zero. An event has no pointers, so that equal events are equal map keys.
 type event struct {
 	kind    eventKind
 	at      uint8  // the index in ids of the server to which the event happens
@@ -10,6 +11,7 @@ type event struct {
 	message handle // the message to deliver, or the message whose request expires
 }
 
+// eventKind says what happens. transitions.go decides when each kind is possible.
 type eventKind uint8
 
 const (

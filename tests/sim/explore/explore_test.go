@@ -99,7 +99,7 @@ func TestPathToALeaderIsTheShortest(t *testing.T) {
 
 // searchFor searches as Explore does, and returns the path to the first transition that is a goal.
 func (x *explorer) searchFor(isGoal func(transition) bool) []transition {
-	x.enqueue(x.initialState(), 0)
+	x.enqueue(x.initialState(), initialIndex)
 	for k := 0; ; k++ {
 		for _, next := range x.next(x.states[k].cluster) {
 			if isGoal(next) {

@@ -8,6 +8,9 @@ import (
 
 // This file interns the parts of a cluster's state. Most states have servers, messages and histories in
 // common with other states. A table stores each distinct value once, and a state holds only its handle.
+//
+// A table also hashes each value once for each renaming, which is a permutation of the servers' names. symmetry.go
+// uses these hashes to recognize states that differ only in those names.
 
 // handle is the index of a value in a table.
 type handle uint32
@@ -19,16 +22,17 @@ const none handle = 0
 type table[T any] struct {
 	values    []T
 	handles   map[uint64]handle // by the hash of the value's encoding
-	renamings []renaming        // the permutations of the servers' names, of which the first changes nothing
-	// hashes[h][k] is the hash of the value h after renamings[k]. symmetry.go combines these hashes.
+	renamings []renaming        // the first renaming is the identity
+	// hashes[h][k] is the hash of the value h after renamings[k].
 	hashes [][]uint64
 }
 
 var hashSeed = maphash.MakeSeed()
 
 func newTable[T any](renamings []renaming) table[T] {
+	// The first element of values and of hashes belongs to the handle none.
 	return table[T]{
-		values:    make([]T, 1), // The first element belongs to none.
+		values:    make([]T, 1),
 		handles:   map[uint64]handle{},
 		renamings: renamings,
 		hashes:    [][]uint64{make([]uint64, len(renamings))},
@@ -38,6 +42,7 @@ func newTable[T any](renamings []renaming) table[T] {
 func (t *table[T]) get(h handle) T { return t.values[h] }
 
 // intern returns the handle of a value, and adds the value if it is new. The value must not change afterwards.
+// encode returns the bytes that identify the value after a renaming.
 func (t *table[T]) intern(value T, encode func(renaming) []byte) handle {
 	identity, others := t.renamings[0], t.renamings[1:]
 	key := maphash.Bytes(hashSeed, encode(identity))

@@ -6,23 +6,24 @@ import "fmt"
 
 // Level is the set of bounds for one search. The search tries everything that can happen within them.
 type Level struct {
-	Name     string
-	Voters   int // the number of servers in the initial configuration
-	Spares   int // the number of further servers, which a leader may add
-	Terms    int // the highest term; a cluster starts in term 1
-	Commands int // the limit on client commands in a leader's log
-	Changes  int // the limit on membership changes
-	Crashes  int // the limit on crashes, each of which loses a server's unsynced writes
-	InFlight int // the limit on messages in flight; lost messages do not count
+	Name     string // selects the level, as in "make explore LEVEL=figure-8"
+	Voters   int    // the number of servers in the initial configuration
+	Spares   int    // the number of further servers, which a leader may add
+	Terms    int    // the highest term; a cluster starts in term 1
+	Commands int    // the limit on client commands in a leader's log
+	Changes  int    // the limit on membership changes
+	Crashes  int    // the limit on crashes, each of which loses a server's unsynced writes
+	InFlight int    // the limit on messages in flight; lost messages do not count
 
 	OnlyLearner bool // whether the only possible change is that the leader of term 2 adds a permanent learner
 	PreVote     bool // whether the servers use pre-votes
 	Reads       bool // whether a follower may ask its leader for a read index
 }
 
-// Levels lists the levels that "make explore" covers. The first group takes seconds, and is part of every
-// test run. The second group takes a few minutes.
+// Levels lists the levels that "make explore" covers. The number of states grows steeply with each bound, so each
+// level raises only the bounds that its subject needs.
 var Levels = []Level{
+	// These levels take seconds, and are part of every test run.
 	{Name: "even", Voters: 4, Terms: 2, InFlight: 2},
 	{Name: "elections", Voters: 3, Terms: 3, InFlight: 2},
 	{Name: "pre-vote", Voters: 3, Terms: 2, InFlight: 1, PreVote: true},
@@ -32,6 +33,7 @@ var Levels = []Level{
 	{Name: "add", Voters: 2, Spares: 1, Terms: 3, Changes: 1, InFlight: 1, Reads: true},
 	{Name: "reads", Voters: 3, Terms: 3, Commands: 1, InFlight: 1, Reads: true},
 
+	// These levels take a few minutes.
 	{Name: "learner", Voters: 3, Spares: 1, Terms: 3, Changes: 1, OnlyLearner: true, InFlight: 1, Reads: true},
 	{Name: "crossing-pre-votes", Voters: 3, Terms: 2, InFlight: 2, PreVote: true},
 	{Name: "figure-8", Voters: 3, Terms: 5, InFlight: 1},
@@ -47,7 +49,8 @@ var Levels = []Level{
 
 func (l Level) servers() int { return l.Voters + l.Spares }
 
-// excludes reports whether a server's state is beyond the bounds.
+// excludes reports whether a server's state is beyond the bounds. With OnlyLearner, the learner must
+// never become a voter.
 func (l Level) excludes(s *server) bool {
 	hasPromotedLearner := l.OnlyLearner && s.Configuration.Voters() > l.Voters
 	return int(s.Term) > l.Terms || hasPromotedLearner

@@ -38,8 +38,8 @@ func (m *message) callee() int {
 	return m.to
 }
 
-// isAwaited reports whether the caller must be told if no reply comes. That applies only to a request with
-// entries, which the leader then sends again.
+// isAwaited reports whether the model tells the caller that no reply will come. It does so only for a request
+// with entries, which the leader then sends again.
 func (m *message) isAwaited() bool {
 	carriesEntries := m.call.AppendEntries != nil && len(m.call.AppendEntries.Entries) > 0
 	return carriesEntries && !m.abandoned
@@ -64,6 +64,7 @@ func (m *message) encode(rename renaming) []byte {
 		b = rpc.EncodeAppendEntriesArgs(append(b, 'a'), request)
 		return rpc.EncodeAppendEntriesReply(b, m.appendReply)
 	}
+	// The only other request is TimeoutNow, whose reply the model omits.
 	return rpc.EncodeTimeoutNowArgs(append(b, 't'), *m.call.TimeoutNow)
 }
 
@@ -74,9 +75,10 @@ func appendFlag(b []byte, isSet bool) []byte {
 	return append(b, "0"...)
 }
 
-// describe returns the type and the term by which a script selects the message.
+// describe returns the type and the term by which a script selects the message, as in "deliver PreVote term=2".
 func (m *message) describe() (label string, term raft.Term) {
-	switch call := m.call; {
+	call := m.call
+	switch {
 	case call.TimeoutNow != nil:
 		label, term = "TimeoutNow", call.TimeoutNow.Term
 	case call.RequestVote != nil && call.RequestVote.PreVote:

@@ -15,7 +15,7 @@ import (
 type history struct {
 	leaders   []raft.NodeID // leaders[t] is the server that won term t, or ""
 	committed []commitment  // committed[0] is the entry at index 1
-	read      read          // see reads.go
+	read      read          // the follower's request for a read index, if it was sent (reads.go)
 }
 
 // commitment is an entry, and the term of the server that first committed it.
@@ -24,9 +24,10 @@ type commitment struct {
 	inTerm raft.Term
 }
 
-// check compares a server that has changed with the history and with all servers. It also updates c.history.
-// Leader Append-Only concerns only one server, so computeOutcome has already checked it.
-func (x *explorer) check(c *cluster, before, after *server) error {
+// recordAndCheck is called when a server has changed. It records a new leader and new commits in c.history, and
+// compares the server with that history and with all servers. Leader Append-Only concerns only one server, so
+// computeOutcome has already checked it.
+func (x *explorer) recordAndCheck(c *cluster, before, after *server) error {
 	if after.LostEntries {
 		// The core believes that its disk has lost synced entries, which never happens in the model.
 		return fmt.Errorf("%s refuses a heartbeat of its term, and no disk has lost anything", after.ID)
@@ -43,8 +44,8 @@ func (x *explorer) check(c *cluster, before, after *server) error {
 	if h != old {
 		c.history = x.internHistory(h)
 	}
-	for _, ref := range c.servers[:x.level.servers()] {
-		other := x.servers.get(ref)
+	for _, serverHandle := range c.servers[:x.level.servers()] {
+		other := x.servers.get(serverHandle)
 		if err := checkLogMatching(after, other); err != nil {
 			return err
 		}
@@ -76,9 +77,11 @@ func (h *history) withElection(before, after *server) (*history, error) {
 // no other server will ever apply a different log entry for the same index".
 func (h *history) withCommits(s *server) (*history, error) {
 	for k, entry := range s.log[:s.CommitIndex] {
-		if k == len(h.committed) {
+		isFirstCommit := k == len(h.committed)
+		if isFirstCommit {
 			next := *h
-			next.committed = append(slices.Clip(h.committed), commitment{entry, s.Term})
+			// Clip forces a copy, because other states share the old history.
+			next.committed = append(slices.Clip(h.committed), commitment{Entry: entry, inTerm: s.Term})
 			h = &next
 		}
 		if first := h.committed[k].Entry; !isSameEntry(first, entry) {
@@ -95,10 +98,10 @@ func (h *history) checkLeaderCompleteness(s *server) error {
 	if s.State != raft.Leader {
 		return nil
 	}
-	for k, c := range h.committed {
-		if s.Term > c.inTerm && !hasEntry(s.log, k, c.Entry) {
+	for k, commit := range h.committed {
+		if s.Term > commit.inTerm && !hasEntry(s.log, k, commit.Entry) {
 			return violation("Leader Completeness", "%s leads term %d without entry %v, which was committed in term %d",
-				s.ID, s.Term, c.Entry, c.inTerm)
+				s.ID, s.Term, commit.Entry, commit.inTerm)
 		}
 	}
 	return nil
@@ -122,6 +125,7 @@ func checkAppendOnly(before, after *server) error {
 // checkLogMatching checks that "if two logs contain an entry with the same index and term, then the logs
 // are identical in all entries up through the given index".
 func checkLogMatching(a, b *server) error {
+	// Going backward, the first pair of entries with equal terms binds that pair and all earlier pairs.
 	mustMatch := false
 	for k := min(len(a.log), len(b.log)) - 1; k >= 0; k-- {
 		if a.log[k].Term == b.log[k].Term {
@@ -140,6 +144,7 @@ func staysLeader(before, after *server) bool {
 	return before.State == raft.Leader && after.State == raft.Leader && before.Term == after.Term
 }
 
+// hasEntry reports whether log[k] exists and is the given entry.
 func hasEntry(log []raft.Entry, k int, entry raft.Entry) bool {
 	return k < len(log) && isSameEntry(log[k], entry)
 }
@@ -160,9 +165,9 @@ func (h *history) encode(rename renaming) []byte {
 		b = append(b, rename(id)...)
 		b = append(b, 0) // The separator shows which terms have no leader.
 	}
-	for _, c := range h.committed {
-		b = append(b, byte(c.inTerm))
-		b = raft.AppendEntry(b, c.Entry)
+	for _, commit := range h.committed {
+		b = append(b, byte(commit.inTerm))
+		b = raft.AppendEntry(b, commit.Entry)
 	}
 	return b
 }

@@ -22,15 +22,7 @@ func (x *explorer) script(path []transition) string {
 	before := x.initialState()
 	for _, t := range path {
 		w.writeEvent(t.event)
-		sent := x.outcomes[input{before.servers[t.at], t.event}].sent
-		for _, h := range sent {
-			m := x.messages.get(h)
-			w.inFlight = append(w.inFlight, w.newScriptMessage(*m))
-			isLost := !slices.Contains(t.messages[:], h)
-			if isLost && m.isAwaited() {
-				w.expireLater(m)
-			}
-		}
+		w.trackSent(before, t)
 		before = t.cluster
 	}
 	return strings.Join(w.lines, separator) + "\n----\n"
@@ -68,7 +60,8 @@ func (w *scriptWriter) write(format string, args ...any) {
 	w.lines = append(w.lines, fmt.Sprintf(format, args...))
 }
 
-// writeSetup starts the cluster. In a level with crashes, a disk must sync only when the path says so.
+// writeSetup starts the cluster. In a level with crashes, a disk must sync only when the path says so, which
+// the command "slow" arranges.
 func (w *scriptWriter) writeSetup() {
 	options := ""
 	if w.level.Spares > 0 {
@@ -85,6 +78,21 @@ func (w *scriptWriter) writeSetup() {
 	}
 }
 
+// trackSent adds the messages that a transition sends to w.inFlight. If the model has lost a request whose reply
+// a leader awaits, the leader has given up at once, so the script must make the request expire.
+func (w *scriptWriter) trackSent(before cluster, t transition) {
+	sent := w.outcomes[input{server: before.servers[t.at], event: t.event}].sent
+	for _, h := range sent {
+		m := w.messages.get(h)
+		w.inFlight = append(w.inFlight, w.newScriptMessage(*m))
+		isLost := !slices.Contains(t.cluster.messages[:], h)
+		if isLost && m.isAwaited() {
+			w.expireLater(m)
+		}
+	}
+}
+
+// writeEvent writes the commands for an event, and updates w.inFlight for a delivery, a sync or a crash.
 func (w *scriptWriter) writeEvent(e event) {
 	id := ids[e.at]
 	switch e.kind {
@@ -127,7 +135,8 @@ func (w *scriptWriter) releaseHeld(server int) {
 	}
 }
 
-// forgetAfterCrash drops the messages that a crashed server was holding, and the replies on their way to it.
+// forgetAfterCrash drops the messages that were waiting for a crashed server's disk, and the replies on their
+// way to that server.
 func (w *scriptWriter) forgetAfterCrash(server int) {
 	w.inFlight = slices.DeleteFunc(w.inFlight, func(m scriptMessage) bool {
 		if m.held {
@@ -146,14 +155,18 @@ func (w *scriptWriter) expireLater(m *message) {
 	}
 }
 
-// writeDelivery writes the command that delivers m. If the filter matches several messages, the command says
-// which of them is meant. Among messages with the same content, the caller awaits the newest. So writeDelivery
-// picks the newest, or the oldest if m is abandoned.
+// writeDelivery writes the command that delivers m. If the filter matches several messages, the command adds an
+// option such as "nth=2" to select the right message.
+//
+// Several messages may even have the same content, because a leader has sent a request again. The leader then awaits
+// only the newest copy. So writeDelivery picks the newest copy, or the oldest if the leader has abandoned m.
 func (w *scriptWriter) writeDelivery(m *message) {
 	wanted := w.newScriptMessage(*m)
-	matches := 0
-	chosen, nth := 0, 0 // the message's index in w.inFlight, and its number among the matches, counted from 1
+	matches := 0 // the number of messages that the filter selects
+	chosen := 0  // the index of the picked message in w.inFlight
+	nth := 0     // its number among the matches, counted from 1, or 0 until a message is picked
 	for k, other := range w.inFlight {
+		// A held message still waits for its sender's disk, so no filter selects it.
 		if other.held || other.filter != wanted.filter {
 			continue
 		}

@@ -56,7 +56,7 @@ func TestReadCanBePlayed(t *testing.T) {
 // pathToStaleRead returns the shortest path that ends with a stale answer to a read. A correct core gives no
 // such answer, so the search pretends that the given index was committed before the read.
 func (x *explorer) pathToStaleRead(committed raft.Index) []transition {
-	x.enqueue(x.initialState(), 0)
+	x.enqueue(x.initialState(), initialIndex)
 	for k := 0; ; k++ {
 		c := x.states[k].cluster
 		request := x.histories.get(c.history).read

@@ -22,11 +22,13 @@ func Explore(ctx context.Context, l Level, progress io.Writer) (script string) {
 	start := time.Now()
 	lastReport := start
 	x := newExplorer(l)
-	x.enqueue(x.initialState(), 0)
+	x.enqueue(x.initialState(), initialIndex)
 	for k := 0; k < len(x.states); k++ { // The loop appends to x.states.
-		for _, t := range x.next(x.states[k].cluster) {
+		transitions := x.next(x.states[k].cluster)
+		for _, t := range transitions {
 			if t.violation != nil {
-				return fmt.Sprintf("# %v\n%s", t.violation, x.script(x.path(k, t)))
+				path := x.path(k, t)
+				return fmt.Sprintf("# %v\n%s", t.violation, x.script(path))
 			}
 			x.enqueue(t.cluster, k)
 		}
@@ -52,7 +54,7 @@ type explorer struct {
 
 	// states lists the states in the order in which the search found them, so it is also the search's queue.
 	states []foundState
-	seen   map[uint64]struct{} // the hashes of those states
+	seen   map[uint64]struct{} // the hashes of the found states, which ignore the names of servers (symmetry.go)
 
 	// A state refers to the values in these tables (intern.go).
 	servers   table[*server]
@@ -66,8 +68,11 @@ type explorer struct {
 // foundState is a state, with a link to the state from which the search first reached it.
 type foundState struct {
 	cluster
-	parent int32 // an index in explorer.states; the initial state, at index 0, is its own parent
+	parent int32 // an index in explorer.states; the initial state is its own parent
 }
+
+// initialIndex is the index of the initial state in explorer.states.
+const initialIndex = 0
 
 func newExplorer(l Level) *explorer {
 	renamings := l.renamings()
@@ -86,7 +91,7 @@ func (x *explorer) enqueue(c cluster, parent int) {
 	hash := x.hash(&c)
 	if _, isSeen := x.seen[hash]; !isSeen {
 		x.seen[hash] = struct{}{}
-		x.states = append(x.states, foundState{c, int32(parent)})
+		x.states = append(x.states, foundState{cluster: c, parent: int32(parent)})
 	}
 }
 
@@ -94,7 +99,7 @@ func (x *explorer) enqueue(c cluster, parent int) {
 // search stores no transitions, so path computes each of them again from the parent's state.
 func (x *explorer) path(k int, last transition) []transition {
 	path := []transition{last}
-	for k != 0 {
+	for k != initialIndex {
 		child := x.states[k]
 		choices := x.next(x.states[child.parent].cluster)
 		taken := slices.IndexFunc(choices, func(t transition) bool { return t.cluster == child.cluster })

@@ -8,6 +8,7 @@ import (
 
 // This file defines a state of one server in the model.
 
+// maxServers is the size of the largest cluster that a level may have.
 const maxServers = 4
 
 // ids holds the servers' names. The model refers to a server by its index in ids.
@@ -25,17 +26,17 @@ func (s serverSet) has(index int) bool { return s&(1<<index) != 0 }
 // server is one state of one server. Many states of the cluster share it, so it must not change once it is
 // in the explorer's table. An event works on a copy (driver.go).
 type server struct {
-	core     *raft.Raft
+	core     *raft.Raft    // the production Raft code, with its state in memory
 	disk     raft.Restored // the synced state, which survives a crash
 	unsynced []raft.Save   // the writes that a crash loses
 
 	// The remaining fields are read from the core once, because the search needs them often.
 	raft.Status
 	log         []raft.Entry
-	readReplies [maxServers]raft.ReadIndexReply // its answer to each follower's read, if the level has reads
+	readReplies [maxServers]raft.ReadIndexReply // by follower, the reply to a request for a read index (reads.go)
 }
 
-// readCore updates s.Status and s.log.
+// readCore copies the status and the log from the core.
 func (s *server) readCore() {
 	s.Status = s.core.Status()
 	s.log = s.core.LogEntries(1, s.LastIndex)
@@ -52,7 +53,10 @@ func (s *server) countCommands() int {
 	return count
 }
 
-// epoch returns the leader's current epoch for a peer, or 0 if the server does not replicate to that peer.
+// noEpoch is the epoch for a peer to which a server does not replicate.
+const noEpoch = 0
+
+// epoch returns the leader's current epoch for a peer, or noEpoch.
 // An epoch is a number that a leader puts into the field Session of its requests. The leader starts a new
 // epoch when it no longer wants the replies to its earlier requests.
 func (s *server) epoch(peer int) uint64 {
@@ -61,7 +65,7 @@ func (s *server) epoch(peer int) uint64 {
 			return p.Session
 		}
 	}
-	return 0
+	return noEpoch
 }
 
 // withEpoch returns the AppendEntries of a message, with the current epoch for its peer filled in.
@@ -78,7 +82,7 @@ func (l Level) config(index int) raft.Config {
 		ID:            ids[index],
 		Rand:          longestTimeout{},
 		NoPreVote:     !l.PreVote,
-		NoCheckQuorum: true,
+		NoCheckQuorum: true,     // The quorum check depends on time, which the model does not have.
 		MaxBatchBytes: 16 << 10, // A larger limit would shrink when requests fail, which makes more states.
 	}
 }

@@ -19,9 +19,10 @@ type renaming func(raft.NodeID) raft.NodeID
 // If two different states had the same hash, the search would skip one of them. Among n states, the chance of
 // that is about n²/2⁶⁵, which is 10⁻⁶ for six million states.
 func (x *explorer) hash(c *cluster) uint64 {
-	counters := uint64(c.crashes)<<8 + uint64(c.changes)
+	counters := uint64(c.crashes)<<8 + uint64(c.changes) // Each counter is one byte.
 	var total uint64
 	for k := range x.servers.renamings {
+		// hashes[h][k] is the hash of the value with handle h under renaming k (intern.go).
 		// The order of the servers does not matter here, because each server's hash covers its name.
 		sum := counters + x.histories.hashes[c.history][k]
 		for _, s := range c.servers {
@@ -47,8 +48,10 @@ func (l Level) renamings() []renaming {
 		return []renaming{identity}
 	}
 	var all []renaming
-	for _, names := range permutations(ids[:l.Voters]) {
+	orders := permutations(ids[:l.Voters])
+	for _, names := range orders {
 		all = append(all, func(id raft.NodeID) raft.NodeID {
+			// A spare keeps its name, and so does "", which stands for no server.
 			isVoter := id != "" && indexOf(id) < l.Voters
 			if !isVoter {
 				return id

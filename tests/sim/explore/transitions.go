@@ -4,6 +4,9 @@ import "dbdb/raft"
 
 // This file lists the transitions from a state of the cluster. It tries each event that the level allows,
 // and then each choice of which of the resulting messages get lost.
+//
+// Each method whose name begins with "try" appends to x.transitions. It gets its own copy of the state, which it
+// may change.
 
 // transition is an event, and one state that can follow the event.
 type transition struct {
@@ -23,7 +26,7 @@ func (x *explorer) next(c cluster) []transition {
 			continue
 		}
 		m := x.messages.get(h)
-		if !m.held {
+		if !m.held { // A held message still waits for its sender's disk.
 			x.try(c, event{kind: deliver, at: uint8(m.to), message: h})
 		}
 		if m.isAwaited() {
@@ -58,9 +61,11 @@ func (x *explorer) tryLeaderEvents(c cluster, at uint8, leader *server) {
 	if leader.countCommands() < x.level.Commands {
 		x.try(c, event{kind: propose, at: at})
 	}
+	// A level with OnlyLearner allows one kind of change: the leader of the first elected term adds a server.
 	const firstLeaderTerm = 2
 	isTooLateForLearner := x.level.OnlyLearner && leader.Term > firstLeaderTerm
-	if int(c.changes) == x.level.Changes || isTooLateForLearner {
+	areChangesUsedUp := int(c.changes) == x.level.Changes
+	if areChangesUsedUp || isTooLateForLearner {
 		return
 	}
 	for peer := range x.level.servers() {
@@ -78,7 +83,7 @@ func (x *explorer) try(c cluster, e event) {
 	sent, possible, violation := x.apply(&c, e)
 	switch {
 	case violation != nil:
-		x.transitions = append(x.transitions, transition{e, c, violation})
+		x.transitions = append(x.transitions, transition{event: e, cluster: c, violation: violation})
 	case possible:
 		x.sendOrLose(c, e, sent)
 	}
@@ -94,7 +99,7 @@ func (x *explorer) sendOrLose(c cluster, e event, sent []handle) {
 	first, rest := sent[0], sent[1:]
 	m := x.messages.get(first)
 
-	// In the first branch, the message will arrive.
+	// In the first branch, the message will arrive. The model delivers no reply to a caller that has given up.
 	isLateReply := m.isReply && m.abandoned
 	if c.hasRoom(x.level.InFlight) && !isLateReply {
 		withMessage := c
@@ -106,7 +111,7 @@ func (x *explorer) sendOrLose(c cluster, e event, sent []handle) {
 	if m.isAwaited() {
 		_, _, violation := x.apply(&c, event{kind: expire, at: uint8(m.caller()), message: first})
 		if violation != nil {
-			x.transitions = append(x.transitions, transition{e, c, violation})
+			x.transitions = append(x.transitions, transition{event: e, cluster: c, violation: violation})
 			return
 		}
 	}
@@ -119,7 +124,8 @@ func (x *explorer) sendOrLose(c cluster, e event, sent []handle) {
 func (x *explorer) apply(c *cluster, e event) (sent []handle, possible bool, violation error) {
 	before := c.servers[e.at]
 	o := x.outcomeOf(before, e)
-	if o.next == none || x.level.excludes(x.servers.get(o.next)) {
+	isRejected := o.next == none
+	if isRejected || x.level.excludes(x.servers.get(o.next)) {
 		return nil, false, o.violation
 	}
 	c.servers[e.at] = o.next
@@ -131,12 +137,14 @@ func (x *explorer) apply(c *cluster, e event) (sent []handle, possible bool, vio
 	case add, remove:
 		c.changes++
 	}
-	if o.endedEpochs != 0 || e.kind == synced || e.kind == crash {
+	affectsMessages := o.endedEpochs != 0 || e.kind == synced || e.kind == crash
+	if affectsMessages {
 		x.updateMessages(c, e, o.endedEpochs)
 	}
 	violation = o.violation
-	if violation == nil && o.next != before {
-		violation = x.check(c, x.servers.get(before), x.servers.get(o.next))
+	hasChanged := o.next != before
+	if violation == nil && hasChanged {
+		violation = x.recordAndCheck(c, x.servers.get(before), x.servers.get(o.next))
 	}
 	return o.sent, true, violation
 }
@@ -155,7 +163,9 @@ func (x *explorer) updateMessages(c *cluster, e event, endedEpochs serverSet) {
 		waitsForDisk := m.held && m.from == int(e.at)
 		isOfEndedEpoch := m.call.AppendEntries != nil && endedEpochs.has(m.callee())
 		isAbandoned := m.caller() == int(e.at) && (e.kind == crash || isOfEndedEpoch)
-		if (waitsForDisk && e.kind == crash) || (isAbandoned && m.isReply) {
+		isLostInCrash := waitsForDisk && e.kind == crash
+		isUnwantedReply := isAbandoned && m.isReply
+		if isLostInCrash || isUnwantedReply {
 			c.removeMessage(h)
 			continue
 		}
