@@ -16,29 +16,34 @@ type Sample struct {
 	Op
 	// Retried marks a call of the Go client, whose duration includes any retries.
 	Retried bool
-	// Bound, unless 0, marks a timed request. It is how long the guarantee Latency allows the request to take.
+	// Bound is how long the guarantee Latency allows the request to take, or 0 if that guarantee does not judge it.
 	Bound time.Duration
 }
 
 // Bucket summarizes the operations that ended in one slice of the run. A duration is 0 if there was no such operation.
 type Bucket struct {
-	Median, P99         time.Duration // the latency of the plain requests that succeeded
-	SlowestRetried      time.Duration // the latency of the slowest call of a Go client
-	OK, Failed, Unknown int           // the number of plain requests with each outcome
-	Timed, Bound        time.Duration // the latency and bound of the timed request that used the most of its bound
+	// These fields cover the plain HTTP requests.
+	OK, Failed, Unknown int           // the number of requests with each outcome
+	Median, P99         time.Duration // the latency of the requests that succeeded
+
+	// SlowestRetried is the latency of the slowest call of a Go client.
+	SlowestRetried time.Duration
+
+	// Timed and Bound are the latency and the bound of the request that has used the largest share of its bound.
+	Timed, Bound time.Duration
 }
 
 // Summarize divides the samples of a run of the given duration into BucketCount buckets.
 func Summarize(samples []Sample, duration time.Duration) []Bucket {
 	buckets := make([]Bucket, BucketCount)
-	latencies := make([][]time.Duration, BucketCount)
+	latencies := make([][]time.Duration, BucketCount) // for each bucket, of the plain requests that succeeded
 	for _, s := range samples {
-		k := min(int(s.Return*BucketCount/duration), BucketCount-1)
+		k := bucketAt(s.Return, duration)
 		bucket := &buckets[k]
 		latency := s.Return - s.Call
 		switch {
 		case s.Bound != 0:
-			bucket.addTimed(latency, s.Bound)
+			bucket.addBounded(latency, s.Bound)
 		case s.Retried:
 			bucket.SlowestRetried = max(bucket.SlowestRetried, latency)
 		case s.Outcome == Succeeded:
@@ -56,15 +61,23 @@ func Summarize(samples []Sample, duration time.Duration) []Bucket {
 	return buckets
 }
 
-// addTimed keeps a timed request if it used a larger share of its bound than the bucket's earlier timed requests.
-func (b *Bucket) addTimed(latency, bound time.Duration) {
+// bucketAt returns the index of the bucket that covers a time. The very end of the run belongs to the last bucket.
+func bucketAt(at, duration time.Duration) int {
+	k := int(at * BucketCount / duration)
+	return min(k, BucketCount-1)
+}
+
+// addBounded keeps a request in b.Timed and b.Bound, if no earlier request has used as large a share of its bound.
+func (b *Bucket) addBounded(latency, bound time.Duration) {
 	isFirst := b.Bound == 0
-	share := latency.Seconds() / bound.Seconds()
-	if isFirst || share > b.Timed.Seconds()/b.Bound.Seconds() {
+	if isFirst || shareOfBound(latency, bound) > shareOfBound(b.Timed, b.Bound) {
 		b.Timed, b.Bound = latency, bound
 	}
 }
 
+func shareOfBound(latency, bound time.Duration) float64 { return latency.Seconds() / bound.Seconds() }
+
+// setPercentiles sorts the latencies, and sets b.Median and b.P99 from them.
 func (b *Bucket) setPercentiles(latencies []time.Duration) {
 	if len(latencies) == 0 {
 		return

@@ -22,8 +22,9 @@ func (r Result) Name() string {
 // Title heads the result's column in the table of verdicts. It says how much was tried, so that a reader can tell
 // what a pass is worth.
 func (r Result) Title() string {
+	isDbdbOnProcesses := r.Backend == ProcessesBackend && r.Program == ""
 	switch {
-	case r.Backend == ProcessesBackend && r.Program == "":
+	case isDbdbOnProcesses:
 		return fmt.Sprintf("%s, %v fault kinds", r.Backend, r.FaultKinds)
 	case r.Campaign.Runs > 1:
 		return fmt.Sprintf("%s, %d seeds", r.Backend, r.Campaign.Runs)
@@ -32,11 +33,12 @@ func (r Result) Title() string {
 	}
 }
 
-// Circumstances returns the line that introduces the first violation, which must exist. A virtual run is short, so
-// the line lists all faults until the violation. A run on processes has too many faults, so the line names only one.
+// Circumstances returns the line that introduces the first violation, which must exist. A run in virtual time is short,
+// so the line lists all faults until the violation. A run on real processes has too many faults, so the line names only
+// the fault at the time of the violation.
 func (r Result) Circumstances() string {
 	at := r.Violations[0].At
-	if r.Program != "" { // Each violation of a judged program lists its own faults.
+	if r.Program != "" { // For a store other than dbdb, each violation lists its own faults.
 		return "All times are seconds since the start, as in the list of faults"
 	}
 	if r.Backend != VirtualBackend {
@@ -51,7 +53,8 @@ func (r Result) Circumstances() string {
 	return "Faults until then: " + cmp.Or(strings.Join(names, "; "), "none")
 }
 
-// FaultAt names the fault that was active at the given time. If none was, it says how long ago the latest fault ended.
+// FaultAt names the fault that was active at the given time. Between faults, it says how long before that time the
+// latest fault had ended.
 func (r Result) FaultAt(at time.Duration) string {
 	description := "none had begun"
 	for _, fault := range r.Faults {
@@ -59,7 +62,8 @@ func (r Result) FaultAt(at time.Duration) string {
 			return fault.Name
 		}
 		if fault.To < at {
-			description = fmt.Sprintf("none, %.1f s after: %s", (at - fault.To).Seconds(), fault.Name)
+			sinceEnd := at - fault.To
+			description = fmt.Sprintf("none, %.1f s after: %s", sinceEnd.Seconds(), fault.Name)
 		}
 	}
 	return description
@@ -86,6 +90,7 @@ func (r Result) Hint() string {
 	}
 }
 
+// hasWrongResult reports whether any run has violated a guarantee by a wrong result, and not merely by a delay.
 func (r Result) hasWrongResult(guarantee string) bool {
 	kind, isViolated := r.gravestKind(guarantee)
 	return isViolated && kind == verdict.WrongResult

@@ -8,6 +8,7 @@
 //   - guarantees.go: the promises that the suite checks.
 //   - violation.go: the evidence that a guarantee was broken.
 //   - result.go: everything that a run has found.
+//   - race.go: the line of code at which a failure needs an interrupt.
 //   - verdicts.go: whether a result passes or fails.
 //   - limits.go: the limits of dbdb that a long campaign must reach.
 //   - describe.go: the headings and hints that a report prints for a result.

@@ -1,8 +1,8 @@
 package history
 
 // This file checks the suite itself. The suite sends bursts of requests to see how dbdb behaves at its limits. If a
-// limit is raised or a burst shrinks, the burst still passes, but tests nothing. So a long campaign fails unless it has
-// reached every limit.
+// limit is raised or a burst shrinks, the burst still passes, but tests nothing. So a long campaign, which runs many
+// seeds, fails unless it has reached every limit.
 
 // Limit is a limit on the work that dbdb accepts. Most limits show in the error of a rejected request. A limit that
 // only makes a request wait, such as the slots of a session, is not listed, because no client can see it.
@@ -21,7 +21,7 @@ const (
 	LongRequests  Limit = "watches (MaxWatches)"
 	QueueWaits    Limit = "long polls (maxQueueWaits)"
 	QueueBytes    Limit = "lock queues (maxQueueBytes)"
-	Sessions      Limit = "sessions (MaxSessions)" // No error shows this limit, so the suite counts restarts.
+	Sessions      Limit = "sessions (MaxSessions)" // No error shows this limit, so the suite counts node restarts.
 )
 
 // limits must list every constant above.
@@ -38,7 +38,8 @@ const seedsForAllLimits = 800
 // limit if it is short, if the command line has narrowed it, or if it has found a violation.
 func (r Result) MissedLimits() (missed []Limit) {
 	isShort := r.Campaign.Runs < seedsForAllLimits
-	if isShort || r.Partial || len(r.Violations) > 0 {
+	hasViolation := len(r.Violations) > 0
+	if isShort || r.Partial || hasViolation {
 		return nil
 	}
 	for _, limit := range limits {

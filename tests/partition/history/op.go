@@ -17,7 +17,8 @@ type Op struct {
 	Outcome      Outcome
 }
 
-// Never is later than any time in a run. It is the end of an operation or a span that has not ended.
+// Never is later than any time in a run. It stands for the end of something that has not ended, such as a request that
+// hangs.
 const Never = 1000 * time.Hour
 
 // Outcome is what a client knows about the effect of its operation.
@@ -30,7 +31,8 @@ const (
 	Hanging   Outcome = "hangs"   // The client was still waiting when the run gave up.
 )
 
-// As returns a copy of the operation with another Text. A checker uses it to word its evidence.
+// As returns a copy of the operation with another Text. A checker uses it to describe the operation as evidence, as in
+// op.As("read %s → %s", key, value).
 func (o Op) As(format string, args ...any) Op {
 	o.Text = fmt.Sprintf(format, args...)
 	return o

@@ -24,20 +24,18 @@ type Result struct {
 
 	Checked    map[string]int // for each guarantee, how many operations its checker has judged
 	Reached    map[Limit]bool // the limits of dbdb that requests have run into
-	Violations []Violation    // at most one for each guarantee
+	Violations []Violation    // at most one for each guarantee, and then perhaps a crash
 
 	// The report draws the next four fields on one time axis.
-	Faults  []Span
-	Outages []Span // the times without a healthy, connected majority
-	Leaders []Span // one span for each term in which a write succeeded
-	Buckets []Bucket
+	Faults  []Span   // the faults that were injected
+	Outages []Span   // the times without a healthy, connected majority
+	Leaders []Span   // one span for each term in which a write succeeded
+	Buckets []Bucket // the latencies and errors in each slice of time
 
-	// Program names the store that package judge has run in place of dbdb. It is empty for a run of dbdb.
-	Program string
-	// Refusal, if set, says why Program gets no verdict.
-	Refusal string
-	// Notes say which checks the judge has spared Program.
-	Notes []string
+	// Package judge runs a store other than dbdb, and sets the next three fields. They are empty for a run of dbdb.
+	Program string   // the store's program
+	Refusal string   // why the program gets no verdict, or "" if it gets a verdict
+	Notes   []string // which checks were left out for the program
 
 	// NodeStates describes each node, as it was when the run was found to make no progress.
 	NodeStates []string
@@ -46,11 +44,12 @@ type Result struct {
 	// Hash covers all that the virtual network delivered, and when. Equal hashes show that a run has repeated exactly.
 	Hash string
 
-	// Campaign counts the runs of a campaign, and is zero for a single run. If it is set, Checked and Reached are totals.
+	// Campaign counts the runs of a campaign, and is zero for a single run. For a campaign, Checked and Reached are
+	// totals over all its runs.
 	Campaign verdict.Tally
 	// Violated has, for each guarantee, the gravest kind of violation in any run of the campaign.
 	Violated map[string]verdict.Kind
-	// FaultKinds says how many of its kinds of fault the processes backend has injected.
+	// FaultKinds says how many of the possible kinds of fault a run on real processes has injected.
 	FaultKinds Share
 	// Partial is set if the command line selected a few seeds or faults, which need not exercise every guarantee.
 	Partial bool
@@ -85,7 +84,8 @@ func (r *Result) Add(v Violation) {
 	}
 }
 
-// PutGravestFirst sorts the violations, so that the first is the most useful to a reader.
+// PutGravestFirst sorts the violations, so that the first is the most useful to a reader. Equally grave violations keep
+// their order, except that an earlier error of a node swaps places with the first violation.
 func (r *Result) PutGravestFirst() {
 	// A graver kind has a lower number.
 	slices.SortStableFunc(r.Violations, func(a, b Violation) int { return cmp.Compare(a.Kind, b.Kind) })
@@ -96,15 +96,16 @@ func (r *Result) PutGravestFirst() {
 		return
 	}
 	first := &r.Violations[0]
-	if nodeError.Kind == first.Kind && nodeError.At < first.At {
+	isLikelyCause := nodeError.Kind == first.Kind && nodeError.At < first.At
+	if isLikelyCause {
 		*first, *nodeError = *nodeError, *first
 	}
 }
 
 // Setup is what the report needs of a run's world, the configuration that its seed has drawn.
 type Setup struct {
-	Nodes       int
-	Description string
+	Nodes       int    // the size of the cluster
+	Description string // the settings, in one line
 }
 
 func (s Setup) String() string { return s.Description }
@@ -120,25 +121,3 @@ type Span struct {
 type Share struct{ Covered, Total int }
 
 func (s Share) String() string { return fmt.Sprintf("%d of %d", s.Covered, s.Total) }
-
-// Site is a line of dbdb's code at which a run may interrupt a goroutine, so that other goroutines overtake it.
-type Site struct {
-	Line     string // such as kvstore/queue.go:101
-	Function string
-}
-
-// Race names the site at which an interrupt is needed for a failure.
-type Race struct {
-	Site
-	IsEnough bool // The failure recurs even if no other site is interrupted.
-}
-
-// String only suggests a race. An interrupt also slows a node down, and the changed timing can expose any other bug.
-func (r Race) String() string {
-	finding := "the failure needs an interrupt there"
-	if r.IsEnough {
-		finding = "the failure recurs if only that line is interrupted"
-	}
-	const caveat = "The line may only set the timing for a bug elsewhere."
-	return fmt.Sprintf("Perhaps a race at %s, in %s: %s. %s", r.Line, r.Function, finding, caveat)
-}

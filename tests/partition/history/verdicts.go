@@ -40,7 +40,9 @@ func (r Result) Verdict(g Guarantee) string {
 // have exercised.
 func (r Result) Failed() bool {
 	for _, g := range r.Guarantees() {
-		if v := r.Verdict(g); v != pass && v != notChecked {
+		v := r.Verdict(g)
+		isAcceptable := v == pass || v == notChecked
+		if !isAcceptable {
 			return true
 		}
 	}
@@ -58,7 +60,8 @@ func (r Result) gravestKind(guarantee string) (kind verdict.Kind, isViolated boo
 	return 0, false
 }
 
-// HasEndedEarly reports whether a violation has kept the other guarantees from being checked in full.
+// HasEndedEarly reports whether a violation has kept the other guarantees from being checked in full. That is so if the
+// findings have ended the campaign (see verdict.Tally.IsOver), or if no run has made progress to its end.
 func (r Result) HasEndedEarly() bool {
 	tally := r.Tally()
 	allRunsStalled := len(tally.Of(verdict.NoProgress)) == tally.Runs
@@ -68,9 +71,11 @@ func (r Result) HasEndedEarly() bool {
 // Tally counts the runs behind the result, with their findings: all runs of a campaign, or else this one run.
 func (r Result) Tally() verdict.Tally {
 	tally := r.Campaign
-	if tally.Runs == 0 {
-		tally.Add(r.Finding())
+	isSingleRun := tally.Runs == 0
+	if isSingleRun {
+		tally.Add(r.Finding()) // A nil finding counts as a run that has passed.
 	}
+	// The summary also counts the "seeds of the core", which run Raft alone.
 	tally.Unit = "seeds of whole nodes"
 	if r.Backend == ProcessesBackend {
 		tally.Unit = "runs on processes"

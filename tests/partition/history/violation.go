@@ -19,22 +19,21 @@ type Violation struct {
 	Steps     string        // a diagram of what the nodes did before the violation
 	Logs      []string      // the nodes' log lines from around the violation
 
-	// The remaining fields are set only for a judged program, a store other than dbdb.
+	// Only package judge, which runs a store other than dbdb, sets the remaining fields.
 
 	// Faults describes the faults that led to the violation, in one sentence each.
 	Faults []string
-	// Mark is a line that the report highlights, to show where in the output the violation happened.
-	// Logs has the lines before Mark, and LaterLogs has the lines after Mark.
-	Mark      string
+	// Mark is a line that the report highlights after Logs, to show where in the output the violation happened.
+	Mark string
+	// LaterLogs has the log lines that follow Mark.
 	LaterLogs []string
 }
 
-// FaultStep is the kind of a step that injects a fault. The diagram in Violation.Steps shows such steps among the
-// nodes' own steps.
+// FaultStep is the kind of event with which the diagram in Violation.Steps shows a fault among the nodes' own actions.
 const FaultStep = "fault"
 
 // End returns the time by which all the evidence exists. That can be later than At, because Ops need not be in the
-// order in which the operations returned.
+// order in which the operations returned. An operation that never returned does not count.
 func (v Violation) End() time.Duration {
 	end := v.At
 	for _, op := range v.Ops {
