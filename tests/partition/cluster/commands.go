@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// This file prepares what the processes backend runs: the dbdb binary, and the command line of each node.
+// This file prepares what the backend with real processes runs: the dbdb binary, and the command line of each node.
 
 // binaryVariable is the environment variable that holds the path of the dbdb binary. The binary is built before the
 // test reruns itself in namespaces, and the rerun inherits the variable.
@@ -21,7 +21,7 @@ const binaryVariable = "PARTITION_TEST_BINARY"
 // BuildBinary builds the dbdb binary that NewProcesses runs. Call it before RerunInNamespaces.
 func BuildBinary(t *testing.T) {
 	binary := filepath.Join(t.TempDir(), "dbdb")
-	// The flags and the environment match those of make build, so that the two share Go's build cache.
+	// The flags and the environment match "make build", so that both builds share Go's build cache.
 	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-o", binary, "dbdb/cmd/dbdb")
 	build.Env = append(build.Environ(), "CGO_ENABLED=0")
 	out, err := build.CombinedOutput()
@@ -34,13 +34,14 @@ func BuildBinary(t *testing.T) {
 func NodeCommand(node int, program string, flags ...string) *exec.Cmd {
 	name := history.NodeName(node) // The namespace has the same name as its node.
 	args := []string{
-		"netns", "exec", name, program,
+		"netns", "exec", name, program, // "ip netns exec" runs the program in the namespace.
 		"--node-id", name,
 		"--bind", nodeIP(node),
 		"--raft-port", strconv.Itoa(raftPort),
 		"--http-port", strconv.Itoa(httpPort),
 	}
-	return exec.Command("ip", append(args, flags...)...)
+	args = append(args, flags...)
+	return exec.Command("ip", args...)
 }
 
 // All nodes listen on the same ports, because each has an IP address of its own.
@@ -49,5 +50,6 @@ const (
 	httpPort = 8221
 )
 
-// nodeIP returns the address of a node inside its namespace. Each node has its own /24 subnet.
+// nodeIP returns the address of a node inside its namespace. Each node has its own /24 subnet, in which the address
+// that ends in 1 belongs to the router (see network_linux.go).
 func nodeIP(node int) string { return fmt.Sprintf("10.77.%d.2", node+1) }

@@ -25,12 +25,12 @@ type Credentials struct {
 	TLS *tls.Config
 
 	// The nodes read their secrets from these files. A path is empty if the cluster does not use that secret.
-	tokenFile         string
-	clusterKeyFile    string
-	certFile, keyFile string
+	tokenFile         string // the tokens that the nodes accept, with their permissions
+	clusterKeyFile    string // the key with which nodes authenticate each other
+	certFile, keyFile string // the certificate of the HTTP ports, and its private key
 }
 
-// newCredentials creates the secrets that a world's settings call for, and writes their files into dir.
+// newCredentials creates the secrets that the configuration w calls for, and writes their files into dir.
 func newCredentials(dir string, w World) Credentials {
 	var c Credentials
 	if w.Tokens {
@@ -55,6 +55,7 @@ const Everything = "write:*"
 // PermitApp sets the permission of AppToken. An empty permission revokes the token. The change takes effect within a
 // second, when each node reloads the token file.
 func (c Credentials) PermitApp(permission string) {
+	// Each line of the file has a token and its permission. A token without a permission may do everything.
 	text := c.OperatorToken + "\n"
 	if permission != "" {
 		text += c.AppToken + " " + permission + "\n"

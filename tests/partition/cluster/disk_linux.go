@@ -36,13 +36,15 @@ func startWithHangingDisk(cmd *exec.Cmd, hung *atomic.Bool) error {
 // each suspended call.
 func interceptSyncs() (listener uintptr, err error) {
 	// An unprivileged thread may install a filter only if it gives up gaining privileges.
-	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
+	const enable = 1
+	err = unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, enable, 0, 0, 0)
+	if err != nil {
 		return 0, err
 	}
 	filter := []unix.SockFilter{
 		// Load the number of the system call.
 		{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS},
-		// Unless the call is fdatasync, skip one instruction.
+		// Unless the call is fdatasync, skip the next instruction. Jf is how far to jump if the comparison is false.
 		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: unix.SYS_FDATASYNC, Jf: 1},
 		// Suspend the call, and notify the listener.
 		{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_USER_NOTIF},
@@ -66,22 +68,28 @@ func approveSyncs(listener uintptr, hung *atomic.Bool) {
 	for {
 		_, err := unix.Poll(poll, noTimeout)
 		events := poll[0].Revents
-		if err == nil && events&unix.POLLIN != 0 {
+		// After an error, such as an interruption by a signal, the loop just polls again.
+		hasSuspendedCall := err == nil && events&unix.POLLIN != 0
+		if hasSuspendedCall {
 			approveOneSync(listener, hung)
 		}
-		if events&unix.POLLHUP != 0 { // No process uses the filter any longer.
+		isFilterUnused := events&unix.POLLHUP != 0
+		if isFilterUnused {
 			return
 		}
 	}
 }
 
+// approveOneSync receives one suspended call, waits until hung is false, and then lets the call run.
 func approveOneSync(listener uintptr, hung *atomic.Bool) {
 	var call seccompNotification
-	if errno := ioctl(listener, unix.SECCOMP_IOCTL_NOTIF_RECV, unsafe.Pointer(&call)); errno != 0 {
+	errno := ioctl(listener, unix.SECCOMP_IOCTL_NOTIF_RECV, unsafe.Pointer(&call))
+	if errno != 0 {
 		return // A signal has interrupted the ioctl, or the suspended call.
 	}
+	const pollInterval = 2 * time.Millisecond
 	for hung.Load() {
-		time.Sleep(2 * time.Millisecond)
+		time.Sleep(pollInterval)
 	}
 	approval := seccompResponse{id: call.id, flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}
 	// The approval fails if the child was killed while it waited, and then nothing is left to do.
@@ -91,13 +99,13 @@ func approveOneSync(listener uintptr, hung *atomic.Bool) {
 // seccompNotification has the layout of the kernel's struct seccomp_notif. Padding replaces the unused fields.
 type seccompNotification struct {
 	id uint64
-	_  [72]byte
+	_  [72]byte // pid, flags and data
 }
 
 // seccompResponse has the layout of the kernel's struct seccomp_notif_resp.
 type seccompResponse struct {
 	id    uint64
-	_     [12]byte
+	_     [12]byte // val and error
 	flags uint32
 }
 

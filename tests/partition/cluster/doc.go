@@ -12,15 +12,18 @@
 //
 // A guest is a simulated node that is not a member of the cluster under test, such as a node of another cluster.
 //
+// A step is one round trip and one fsync. It is the unit in which a slow world extends its time limits.
+//
 // # Files
 //
 // Begin with backend.go and world.go.
 //
 //   - Worlds: drawworld.go draws a world from the random numbers of random.go, and speed.go derives its time limits.
 //   - Both backends: links.go describes network faults, and credentials.go has the tokens and certificates.
-//   - The virtual backend: virtual.go is the cluster, virtualnode.go one machine, and virtualnetwork.go the network.
-//     hosts.go assigns addresses, and proxy.go puts a proxy before a node. memory.go and structures.go scale dbdb down.
-//   - The processes backend: processes_linux.go controls the processes, which commands.go builds. namespaces_linux.go
-//     isolates the test from its machine, network_linux.go links the nodes, and disk_linux.go hangs their disks.
-//     processes_other.go stands in on other systems.
+//   - The virtual backend: virtual.go is the cluster, virtualnode.go one machine, virtualprocess.go one server, and
+//     virtualnetwork.go the network. hosts.go assigns addresses, and proxy.go puts a proxy in front of a node.
+//     memory.go and structures.go scale dbdb down.
+//   - The processes backend: processes_linux.go is the cluster, processnode_linux.go ends a node's process, and
+//     commands.go builds the command lines. namespaces_linux.go isolates the test from its machine, network_linux.go
+//     links the nodes, and disk_linux.go hangs their disks. processes_other.go stands in on other systems.
 package cluster

@@ -10,34 +10,42 @@ import (
 
 // This file draws a seed's world, the configuration of its run. All choices come from one generator, so a draw that is
 // added, removed or moved changes the world of every seed.
+//
+// Unless a comment gives a reason, the odds and the lists of values are simply choices that vary the runs. A value that
+// OneOf lists several times is drawn that much more often.
 
 const (
 	µs  = time.Microsecond
 	ms  = time.Millisecond
 	kib = 1 << 10
+
+	useDefault = 0 // leaves a setting of the servers at dbdb's default
 )
 
 // DrawWorld returns the world of a seed.
 func DrawWorld(seed uint64) World {
-	r := Stream(seed, worldStream)
-	w := drawOrdinaryWorld(r)
+	rng := Stream(seed, worldStream)
+	w := drawOrdinaryWorld(rng)
 	switch purposes[seed%WorldsPerRound] {
-	case slow:
-		w.makeSlow(r)
-	case timed:
-		w.makeTimed()
-	case crowded:
-		w.makeCrowded()
-	case crowdedOnSmallMachines:
+	case runSlowly:
+		w.makeSlow(rng)
+	case measureLatency:
+		w.prepareToMeasureLatency()
+	case fillLimits:
+		w.prepareToFillLimits()
+	case fillSmallLimits:
 		w.SmallMachines = true
-		w.makeCrowded()
+		w.prepareToFillLimits()
 	}
-	if oneIn(r, 8) {
-		w.drawElectionTimeouts(r)
+	hasLongElectionTimeouts := oneIn(rng, 8)
+	if hasLongElectionTimeouts {
+		w.drawElectionTimeouts(rng)
 	}
-	// A timed world must be as fast as the real nodes, and the bursts of a crowded world must fill the real limits.
-	if !w.MeasuresLatency && !w.FillsLimits {
-		w.SmallStructures = !oneIn(r, 8)
+	// To measure latency, the nodes must be as fast as real nodes. To fill limits, the limits must be the real limits.
+	needsRealSizes := w.MeasuresLatency || w.FillsLimits
+	if !needsRealSizes {
+		keepsRealSizes := oneIn(rng, 8)
+		w.SmallStructures = !keepsRealSizes
 	}
 	return w
 }
@@ -46,11 +54,11 @@ func DrawWorld(seed uint64) World {
 type purpose int
 
 const (
-	ordinary purpose = iota
-	slow
-	timed
-	crowded
-	crowdedOnSmallMachines
+	ordinary        purpose = iota // All settings stay as they were drawn.
+	runSlowly                      // The links or the disks are nearly as slow as dbdb allows.
+	measureLatency                 // Only links and disks delay a request.
+	fillLimits                     // Bursts of requests overload the nodes.
+	fillSmallLimits                // Bursts overload nodes that have little memory.
 )
 
 // WorldsPerRound is the number of consecutive seeds that together have worlds of every purpose.
@@ -58,51 +66,55 @@ const WorldsPerRound = 8
 
 // purposes is the order in which seeds get their purposes. The seeds take turns, instead of drawing a purpose, so that
 // even a short campaign has every purpose.
-var purposes = [WorldsPerRound]purpose{slow, ordinary, timed, crowdedOnSmallMachines, ordinary, ordinary, timed, crowded}
+var purposes = [WorldsPerRound]purpose{
+	runSlowly, ordinary, measureLatency, fillSmallLimits,
+	ordinary, ordinary, measureLatency, fillLimits,
+}
 
-func drawOrdinaryWorld(r *rand.Rand) World {
+// drawOrdinaryWorld draws the settings with which every world begins, before its purpose overrides some of them.
+func drawOrdinaryWorld(rng *rand.Rand) World {
 	w := World{
-		Nodes:              OneOf(r, 2, 3, 3, 3, 3, 3, 3, 3, 4, 5, 5, 5),
-		Delay:              OneOf(r, 50*µs, 250*µs, 2*ms, 20*ms),
-		Fsync:              OneOf(r, 100*µs, 1*ms, 5*ms, 30*ms),
-		SmallSocketBuffers: oneIn(r, 3),
-		Tokens:             oneIn(r, 3),
-		TLS:                oneIn(r, 6),
-		SnapshotBytes:      OneOf(r, 4*kib, 16*kib, 64*kib),
-		IdempotencyWindow:  OneOf[uint32](r, 0, 5, 50),
-		StormAtStart:       oneIn(r, 3),
-		PauseFactor:        OneOf(r, 6, 12),
-		Impatient:          oneIn(r, 2),
-		OneEndpoint:        oneIn(r, 3),
+		Nodes:              OneOf(rng, 2, 3, 3, 3, 3, 3, 3, 3, 4, 5, 5, 5),
+		Delay:              OneOf(rng, 50*µs, 250*µs, 2*ms, 20*ms),
+		Fsync:              OneOf(rng, 100*µs, 1*ms, 5*ms, 30*ms),
+		SmallSocketBuffers: oneIn(rng, 3),
+		Tokens:             oneIn(rng, 3),
+		TLS:                oneIn(rng, 6),
+		SnapshotBytes:      OneOf(rng, 4*kib, 16*kib, 64*kib),
+		IdempotencyWindow:  OneOf[uint32](rng, useDefault, 5, 50),
+		StormAtStart:       oneIn(rng, 3),
+		PauseFactor:        OneOf(rng, 6, 12),
+		Impatient:          oneIn(rng, 2),
+		OneEndpoint:        oneIn(rng, 3),
 		Interrupts:         true,
 	}
-	if !w.OneEndpoint {
-		w.FixedEndpoints = oneIn(r, 2)
+	if !w.OneEndpoint { // A client with only one endpoint always discovers the other nodes.
+		w.FixedEndpoints = oneIn(rng, 2)
 	}
-	if oneIn(r, 4) {
+	if oneIn(rng, 4) {
 		w.Quota = 128 * kib
 	}
-	if oneIn(r, 6) {
+	if oneIn(rng, 6) {
 		w.ClusterVersion = raft.OldestVersion
 	}
-	w.DisabledWorkloads = drawDisabledWorkloads(r)
-	w.BehindBalancer = oneIn(r, 4)
+	w.DisabledWorkloads = drawDisabledWorkloads(rng)
+	w.BehindBalancer = oneIn(rng, 4)
 	return w
 }
 
 // drawDisabledWorkloads returns the guarantees whose workloads a world leaves out.
-func drawDisabledWorkloads(r *rand.Rand) (idle []string) {
+func drawDisabledWorkloads(rng *rand.Rand) (disabled []string) {
 	for _, guarantee := range OptionalWorkloads {
 		odds := 2
 		switch guarantee {
 		case history.Atomicity, history.ExactlyOnce, history.Watches:
 			odds = 4 // These workloads cover the most code, so they are left out less often.
 		}
-		if oneIn(r, odds) {
-			idle = append(idle, guarantee)
+		if oneIn(rng, odds) {
+			disabled = append(disabled, guarantee)
 		}
 	}
-	return idle
+	return disabled
 }
 
 // These are the slowest links and disks with which dbdb promises to make progress.
@@ -112,12 +124,12 @@ const (
 )
 
 // makeSlow gives a world slow links, slow disks or both.
-func (w *World) makeSlow(r *rand.Rand) {
+func (w *World) makeSlow(rng *rand.Rand) {
 	w.Slow = true
-	delay := OneOf(r, slowestDelay/3, slowestDelay, slowestDelay)
-	fsync := OneOf(r, slowestFsync/10, slowestFsync/3, slowestFsync, slowestFsync)
+	delay := OneOf(rng, slowestDelay/3, slowestDelay, slowestDelay)
+	fsync := OneOf(rng, slowestFsync/10, slowestFsync/3, slowestFsync, slowestFsync)
 	const onlyLinks, onlyDisks, both = "links", "disks", "both"
-	switch OneOf(r, onlyLinks, onlyDisks, both, both) {
+	switch OneOf(rng, onlyLinks, onlyDisks, both, both) {
 	case onlyLinks:
 		w.Delay = delay
 	case onlyDisks:
@@ -128,45 +140,46 @@ func (w *World) makeSlow(r *rand.Rand) {
 	// SnapshotBytes also sets the size of a WAL segment, and a new segment costs several fsyncs. With smaller segments,
 	// or with the large values that fill a quota, almost every write would need a new segment.
 	w.SnapshotBytes = 128 * kib
-	w.Quota = 0
+	w.Quota = useDefault
 }
 
-// makeTimed removes whatever would delay a request, apart from the links and disks.
-func (w *World) makeTimed() {
+// prepareToMeasureLatency removes whatever would delay a request, apart from the links and disks.
+func (w *World) prepareToMeasureLatency() {
 	w.MeasuresLatency = true
 	w.Interrupts = false
-	w.SnapshotBytes = 0 // A new WAL segment costs several fsyncs, so it must be as rare as in production.
+	w.SnapshotBytes = useDefault // A new WAL segment costs several fsyncs, so it must be as rare as in production.
 	w.removeRestrictions()
 }
 
-// makeCrowded prepares a world for bursts of requests.
-func (w *World) makeCrowded() {
+// prepareToFillLimits adapts a world to bursts of requests.
+func (w *World) prepareToFillLimits() {
 	w.FillsLimits = true
 	w.TLS = false // Thousands of handshakes are slow to simulate.
-	if w.SmallMachines && w.Fsync > 5*ms {
-		// With small WAL segments, each large value needs several fsyncs. This disk would then take
-		// about as long as ProgressBound for the backlog of a burst, and all other writes would time out.
-		w.SnapshotBytes = 0
+	hasSlowDisk := w.Fsync > 5*ms
+	if w.SmallMachines && hasSlowDisk {
+		// With small WAL segments, each large value needs several fsyncs. This disk would then take about as long as
+		// ProgressBound for the backlog of a burst, and all other writes would time out.
+		w.SnapshotBytes = useDefault
 	}
 	w.removeRestrictions()
 }
 
 // removeRestrictions resets the settings under which even a healthy cluster may reject a request.
 func (w *World) removeRestrictions() {
-	w.Quota = 0
-	w.IdempotencyWindow = 0
-	w.ClusterVersion = 0
+	w.Quota = useDefault
+	w.IdempotencyWindow = useDefault
+	w.ClusterVersion = useDefault
 }
 
 // drawElectionTimeouts gives all nodes the same long election timeout, or else draws a timeout for each node.
-func (w *World) drawElectionTimeouts(r *rand.Rand) {
-	w.ElectionTimeouts = []time.Duration{OneOf(r, 500*ms, 1000*ms, 2000*ms)}
-	isShared := oneIn(r, 2)
+func (w *World) drawElectionTimeouts(rng *rand.Rand) {
+	w.ElectionTimeouts = []time.Duration{OneOf(rng, 500*ms, 1000*ms, 2000*ms)}
+	isShared := oneIn(rng, 2)
 	if isShared {
 		return
 	}
 	for range w.Nodes - 1 {
-		timeout := OneOf(r, defaultElectionTimeout, 500*ms, 1000*ms, 2000*ms)
+		timeout := OneOf(rng, defaultElectionTimeout, 500*ms, 1000*ms, 2000*ms)
 		w.ElectionTimeouts = append(w.ElectionTimeouts, timeout)
 	}
 }

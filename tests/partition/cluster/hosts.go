@@ -10,16 +10,16 @@ import (
 // address. The cluster's nodes have the lowest numbers, and the other hosts begin at 10, above the largest cluster.
 
 const (
-	otherClusterHost = 10 + iota // runs the cluster into which backups are restored
-	NewcomerHost                 // runs a node that tries to join the cluster
-	StrangerHost                 // runs another cluster, which takes over a node's address
-	successorHost                // runs a cluster that replaces the cluster under test, in the eyes of one client
-	UnusedHost                   // runs nothing, and so serves as a wrong address
-	balancerHost
-	gatewayHost
-	fullNodeHost
-	strangerProxyHost
-	clientHost // runs all clients
+	otherClusterHost  = 10 + iota // runs the cluster into which backups are restored
+	NewcomerHost                  // runs a node that tries to join the cluster
+	StrangerHost                  // runs another cluster, which takes over a node's address
+	successorHost                 // runs a new, empty cluster, to which a workload redirects a client
+	UnusedHost                    // runs nothing, and so serves as a wrong address
+	balancerHost                  // has BalancerAddr
+	gatewayHost                   // has GatewayAddr
+	fullNodeHost                  // has FullNodeAddr
+	strangerProxyHost             // has StrangerAddr
+	clientHost                    // runs all clients
 
 	lastHost = clientHost
 )
@@ -33,12 +33,14 @@ var (
 	GatewayAddr = HostAddr(gatewayHost)
 	// FullNodeAddr is for a proxy that makes a node appear overloaded.
 	FullNodeAddr = HostAddr(fullNodeHost)
-	// StrangerAddr is for a proxy in front of StrangerHost, which sees what clients send to the wrong cluster.
+	// StrangerAddr is for a proxy in front of StrangerHost. The proxy sees what clients send to the wrong cluster.
 	StrangerAddr = HostAddr(strangerProxyHost)
 )
 
 // HostAddr returns the address of a host's HTTP port.
 func HostAddr(host int) string { return fmt.Sprint(simnet.Host(host), ":", httpPort) }
 
-// hostOf returns the host of a node. Nodes are numbered from 0, and hosts from 1.
-func hostOf(node int) int { return node + 1 }
+// firstNodeHost is the host of node 0.
+const firstNodeHost = 1
+
+func hostOf(node int) int { return firstNodeHost + node }

@@ -13,11 +13,11 @@ import (
 // Links is the state of the whole network: Links[from][to] is the link from one node to another.
 type Links [][]Link
 
-// Link is one direction between two nodes. The zero value is a healthy link.
+// Link carries the packets from one node to another, in that direction only. The zero value is a healthy link.
 type Link struct {
 	// Loss is the percentage of packets that the link drops. It applies to all connections, whichever node dialed them.
 	Loss int
-	// Firewall blocks only the connections that are dialed in this direction.
+	// Firewall blocks only the connections that are dialed in this direction. It drops or rejects their packets.
 	Firewall simnet.Firewall
 }
 

@@ -10,14 +10,14 @@ import (
 
 const (
 	usualMemory = 1 << 30   // 1 GiB
-	smallMemory = 128 << 20 // 128 MiB, in a world with SmallMachines
+	smallMemory = 128 << 20 // 128 MiB, if World.SmallMachines is set
 )
 
-// limitMemory sets Go's memory limit to the memory of the world's machines, for one nanosecond of virtual time.
+// limitMemory sets Go's memory limit to the memory that the configuration w gives each machine. It restores the
+// previous limit after one nanosecond of virtual time.
 //
-// So short a time is enough, because dbdb reads the limit only once per process, when the first node starts. A limit
-// that stayed in place would only make the garbage collector run. The caller must therefore start its first node
-// before any virtual time passes.
+// The caller must start its first node before any virtual time passes. dbdb reads the limit at that point, and never
+// again in the same process. A limit that stayed in place would only make the garbage collector run.
 func limitMemory(w World) {
 	var memory int64 = usualMemory
 	if w.SmallMachines {

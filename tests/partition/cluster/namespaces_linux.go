@@ -35,15 +35,18 @@ func RerunInNamespaces(t *testing.T, env, flag string) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	err := child.Start()
-	if errno, ok := errors.AsType[syscall.Errno](err); ok && slices.Contains(namespaceRefusals, errno) {
+	errno, isErrno := errors.AsType[syscall.Errno](err)
+	if isErrno && slices.Contains(namespaceRefusals, errno) {
 		skipVisibly(t, "cannot create namespaces: "+errno.Error()+"; "+sudoAdvice)
 	}
 	require.NoError(t, err)
 
 	err = child.Wait()
-	if err != nil {
+	wasSkipped := strings.Contains(output.String(), "--- SKIP")
+	switch {
+	case err != nil:
 		t.Fail() // The test continues, because the caller must still report the child's result.
-	} else if bytes.Contains(output.Bytes(), []byte("--- SKIP")) {
+	case wasSkipped:
 		skipVisibly(t, skipReason.FindString(output.String()))
 	}
 	t.Log(&output)
@@ -60,9 +63,12 @@ const sudoAdvice = `if this system restricts user namespaces, put sudo env "PATH
 
 // rerunCommand returns a command that runs this test binary with its present arguments, but only the test t.
 func rerunCommand(t *testing.T, env, flag string) *exec.Cmd {
+	// The flag -test.run takes one pattern for each level of subtests, so TestA/b becomes ^TestA$/^b$.
 	exactName := "^" + strings.ReplaceAll(t.Name(), "/", "$/^") + "$"
 	overrides := []string{
-		"-test.run=" + exactName, "-test.v", "-test.count=1", "-test.timeout=0",
+		"-test.run=" + exactName, "-test.count=1",
+		"-test.v",                                   // Only verbose output shows a skip, and its reason.
+		"-test.timeout=0",                           // If the parent times out, the child ends with it.
 		"-test.testlogfile=", "-test.coverprofile=", // Only the parent may write these files.
 		flag,
 	}

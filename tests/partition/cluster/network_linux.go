@@ -22,7 +22,7 @@ func makeNetwork(size int) error {
 	if err := mountPrivateRun(); err != nil {
 		return err
 	}
-	if err := os.WriteFile("/proc/sys/net/ipv4/ip_forward", []byte("1"), 0); err != nil {
+	if err := enableRouting(); err != nil {
 		return err
 	}
 	commands := []string{"ip link set lo up"}
@@ -30,11 +30,17 @@ func makeNetwork(size int) error {
 		commands = append(commands, connectCommands(node)...)
 	}
 	for _, command := range commands {
-		if err := execute(command, ""); err != nil {
+		if err := execute(command, noInput); err != nil {
 			return err
 		}
 	}
 	return tryFirewall()
+}
+
+// enableRouting makes the kernel forward packets between the devices of the test's namespace.
+func enableRouting() error {
+	const unusedMode = 0 // The file already exists.
+	return os.WriteFile("/proc/sys/net/ipv4/ip_forward", []byte("1"), unusedMode)
 }
 
 // mountPrivateRun gives the test an empty /run of its own, because "ip netns" must write to /run/netns.
@@ -70,14 +76,16 @@ func connectCommands(node int) []string {
 
 // tryFirewall sets and clears some rules, to find out before the run whether the kernel can drop and reject packets.
 func tryFirewall() error {
-	trial := NewLinks(2)
-	trial[0][1] = Link{Loss: 50, Firewall: simnet.Reject}
-	setErr := setRules(trial)
-	clearErr := setRules(nil)
+	const from, to = 0, 1
+	faulty := NewLinks(2)
+	faulty[from][to] = Link{Loss: 50, Firewall: simnet.Reject}
+	setErr := setRules(faulty)
+	clearErr := setRules(NewLinks(2))
 	return errors.Join(setErr, clearErr)
 }
 
-// resetRules begins each nftables script. It first adds the table, because deleting a missing table is an error.
+// resetRules begins each nftables script. It replaces the table by a new table with an empty chain for forwarded
+// packets. It adds the table before deleting it, because deleting a missing table is an error.
 const resetRules = `add table ip dbdb
 delete table ip dbdb
 add table ip dbdb
@@ -93,6 +101,7 @@ func setRules(l Links) error {
 		for to, link := range l[from] {
 			rule := fmt.Sprintf("add rule ip dbdb links ip saddr %s ip daddr %s ", nodeIP(from), nodeIP(to))
 			if link.Loss > 0 {
+				// The kernel draws a number from 0 to 99 for each packet.
 				script += rule + fmt.Sprintf("numgen random mod 100 <= %d drop\n", link.Loss-1)
 			}
 			switch link.Firewall {
@@ -105,6 +114,8 @@ func setRules(l Links) error {
 	}
 	return execute("nft -f -", script)
 }
+
+const noInput = ""
 
 // execute runs a command line, which it splits at spaces. If the command fails, the error includes its output.
 func execute(line, stdin string) error {

@@ -18,7 +18,7 @@ import (
 // intercept sees each of the node's responses together with its request, and may change the response.
 func (v *Virtual) StartProxy(addr, nodeAddr string, intercept func(*http.Response)) (stop func()) {
 	host := netip.MustParseAddrPort(addr).Addr()
-	process := v.network.Start(host)
+	process := v.network.Start(host) // The simulated process owns all the proxy's connections.
 	listener, err := process.Listen(addr)
 	testkit.Must(err)
 	if v.credentials.TLS != nil {
@@ -44,6 +44,6 @@ func ReplaceResponse(resp *http.Response, status int, contentType, body string) 
 	resp.Body.Close()
 	resp.StatusCode = status
 	resp.Header.Set("Content-Type", contentType)
-	resp.Header.Del("Content-Length") // It is the length of the old body.
+	resp.Header.Del("Content-Length") // The header still has the length of the old body.
 	resp.Body = io.NopCloser(strings.NewReader(body))
 }

@@ -17,18 +17,18 @@ const (
 	DataStream             // shapes the data that the workloads use
 )
 
-// Stream returns a generator for one stream of a seed. Equal arguments give equal random numbers.
+// Stream returns a generator for one of a seed's numbered streams. Equal arguments give equal random numbers.
 func Stream(seed, number uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, number)) }
 
 // PartStream returns a generator for one named part of a run, such as a single fault. The part then makes the same
-// choices when other parts are left out, as happens while the suite shrinks a failure.
+// choices when other parts are left out, as happens while the suite searches for the smallest run that still fails.
 func PartStream(seed uint64, part string) *rand.Rand {
 	number := crc32.ChecksumIEEE([]byte(part))
 	return Stream(seed, uint64(number))
 }
 
 // OneOf draws one of the choices. To make a choice more likely, list it several times.
-func OneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
+func OneOf[T any](rng *rand.Rand, choices ...T) T { return choices[rng.IntN(len(choices))] }
 
 // oneIn returns true with a probability of 1/n.
-func oneIn(r *rand.Rand, n int) bool { return r.IntN(n) == 0 }
+func oneIn(rng *rand.Rand, n int) bool { return rng.IntN(n) == 0 }

@@ -22,8 +22,8 @@ import (
 type Virtual struct {
 	// Nodes are the members of the cluster.
 	Nodes []*VirtualNode
-	// Successor is a guest that a workload may start as another cluster. It is created in advance, because creating a
-	// node draws from rand, and during a run only the goroutine that injects faults may do that.
+	// Successor is a spare node that a workload may start as another cluster. It is created in advance, because
+	// creating a node draws from rng, and during a run only the goroutine that injects faults may use rng.
 	Successor *VirtualNode
 
 	guests       []*VirtualNode // all nodes that are not members
@@ -32,24 +32,25 @@ type Virtual struct {
 	world       World
 	output      Output
 	credentials Credentials
-	rand        *rand.Rand // seeds the disks, and decides how nodes crash
+	rng         *rand.Rand // seeds the disks, and decides how nodes crash
 	network     *simnet.Network
 	clients     *simnet.Process // owns the connections of all clients
 	traffic     hash.Hash       // covers every segment that the network has delivered
 
-	mu        sync.Mutex // guards links and slowNodes
-	links     Links
+	mu        sync.Mutex          // guards links and slowNodes
+	links     Links               // what SetLinks has set
 	slowNodes map[int]simnet.Link // what SlowDown has set for each node
 }
 
-// NewVirtual creates the machines of a world, and writes their credentials into dir. It starts no node.
+// NewVirtual creates the machines that the configuration w describes, and writes their credentials into dir. It starts
+// no node.
 func NewVirtual(seed uint64, w World, dir string, out Output) *Virtual {
 	limitMemory(w)
 	v := &Virtual{
 		world:       w,
 		output:      out,
 		credentials: newCredentials(dir, w),
-		rand:        Stream(seed, machineStream),
+		rng:         Stream(seed, machineStream),
 		network:     simnet.New(seed),
 		traffic:     sha256.New(),
 		links:       NewLinks(w.Nodes),
@@ -59,22 +60,26 @@ func NewVirtual(seed uint64, w World, dir string, out Output) *Virtual {
 	v.network.Links = v.link
 	v.network.Trace = v.hashSegment
 	v.clients = v.network.Start(simnet.Host(clientHost))
+	v.createMembers()
+	v.Successor = v.NewGuest("successor", successorHost)
+	return v
+}
 
+// createMembers fills v.Nodes with nodes that know each other's addresses.
+func (v *Virtual) createMembers() {
 	var peers []string
-	for node := range w.Nodes {
+	for node := range v.world.Nodes {
 		peers = append(peers, v.Addr(node))
 	}
-	for node := range w.Nodes {
+	for node := range v.world.Nodes {
 		n := v.newNode(history.NodeName(node), hostOf(node))
 		n.Config.Peers = peers
-		n.Config.ElectionTimeout = w.ElectionTimeout(node)
-		if out.RecordStep != nil {
-			n.observer = &timeline.Observer{Node: node + 1, Record: out.RecordStep} // A timeline counts from 1.
+		n.Config.ElectionTimeout = v.world.ElectionTimeout(node)
+		if v.output.RecordStep != nil {
+			n.observer = &timeline.Observer{Node: node + 1, Record: v.output.RecordStep} // A timeline counts from 1.
 		}
 		v.Nodes = append(v.Nodes, n)
 	}
-	v.Successor = v.NewGuest("successor", successorHost)
-	return v
 }
 
 // NewGuest creates a guest: a node with the world's settings that is not a member of the cluster. The caller starts
@@ -85,6 +90,7 @@ func (v *Virtual) NewGuest(name string, host int) *VirtualNode {
 	return n
 }
 
+// newNode creates a node with the world's settings and an empty disk.
 func (v *Virtual) newNode(name string, host int) *VirtualNode {
 	config := dbdbtest.ServeConfig{
 		NodeID:            name,
@@ -104,11 +110,13 @@ func (v *Virtual) newNode(name string, host int) *VirtualNode {
 
 // newDisk returns an empty disk with a generator of its own, so that its activity does not shift other random choices.
 func (v *Virtual) newDisk() *simdisk.Device {
-	diskSeed := v.rand.Uint64()
-	return simdisk.NewDevice(Stream(diskSeed, 0), v.world.Fsync)
+	const onlyStream = 0
+	diskSeed := v.rng.Uint64()
+	return simdisk.NewDevice(Stream(diskSeed, onlyStream), v.world.Fsync)
 }
 
-// StartOtherCluster starts a separate cluster of one node, and returns its address. Later calls return the same cluster.
+// StartOtherCluster starts a separate cluster of one node, and returns its address. Later calls return the same
+// address.
 func (v *Virtual) StartOtherCluster() string {
 	if v.otherCluster == nil {
 		v.otherCluster = v.NewGuest("other", otherClusterHost)
@@ -146,12 +154,17 @@ func (v *Virtual) HangDisk(node int, hung bool) { v.Nodes[node].Disk.Hang(hung) 
 // the data that was not synced.
 func (v *Virtual) Kill(node int) {
 	policy := simdisk.KillProcess
-	losesPower := oneIn(v.rand, 2)
+	losesPower := oneIn(v.rng, 2)
 	if losesPower {
-		policy = OneOf(v.rand,
-			simdisk.LoseUnsynced, simdisk.LoseUnsynced, simdisk.KeepPrefix, simdisk.KeepSectors, simdisk.KeepAll)
+		policy = OneOf(v.rng, powerLossPolicies...)
 	}
 	v.Nodes[node].crash(policy)
+}
+
+// powerLossPolicies are the ways in which a power loss can treat unsynced data. Losing all the data is listed twice,
+// and so is twice as likely as each other way.
+var powerLossPolicies = []simdisk.CrashPolicy{
+	simdisk.LoseUnsynced, simdisk.LoseUnsynced, simdisk.KeepPrefix, simdisk.KeepSectors, simdisk.KeepAll,
 }
 
 // Close ends all nodes and connections, and gives their goroutines time to return. A goroutine that remains afterwards

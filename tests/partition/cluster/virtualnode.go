@@ -20,7 +20,8 @@ import (
 	"dbdb/tests/testkit/simnode"
 )
 
-// This file is one simulated machine, on which a real dbdb server starts, stops and crashes.
+// This file is one simulated machine, on which a real dbdb server starts, stops and crashes. virtualprocess.go has
+// the server itself.
 
 // VirtualNode is a simulated machine. Its disk and its log survive restarts of the server.
 type VirtualNode struct {
@@ -34,14 +35,14 @@ type VirtualNode struct {
 	network  *simnet.Network
 	output   Output
 	process  *virtualProcess    // the most recently started process, or nil
-	observer *timeline.Observer // nil unless the run records steps
+	observer *timeline.Observer // nil unless Output.RecordStep is set
 }
 
-// Output says what becomes of the nodes' logs, and of their steps. A step is an event for the diagram in a report.
+// Output says what becomes of the nodes' logs, and of the events from which a report draws its diagram of the nodes.
 type Output struct {
 	Level      slog.Level           // the lowest level that the nodes log
 	Echo       bool                 // whether the logs also go to standard output
-	RecordStep func(timeline.Event) // nil unless the run records steps
+	RecordStep func(timeline.Event) // gets each event, or is nil if the run draws no diagram
 }
 
 // ErrInjected is the error of a disk that a fault has broken. A node may log this error, or exit with it, without
@@ -60,7 +61,7 @@ func (n *VirtualNode) Start() {
 	n.process = p
 	p.Config.Logger = p.logger(n.output.Level)
 	if n.observer != nil {
-		p.observe(*n.observer)
+		p.reportEvents(*n.observer)
 	}
 	p.reportRules(n.OnRule)
 	logExit := func(err error) {
@@ -79,7 +80,7 @@ func (n *VirtualNode) crash(policy simdisk.CrashPolicy) {
 		return
 	}
 	p.Crash(policy)
-	n.recordStep(timeline.Crash, "the process ends")
+	n.recordEvent(timeline.Crash, "the process ends")
 	if policy != simdisk.KillProcess {
 		n.Note("its machine has lost power")
 	}
@@ -95,74 +96,31 @@ func (n *VirtualNode) stop(bound time.Duration) {
 	case <-time.After(bound):
 		p.logger(n.output.Level).Error(fmt.Sprint(DidNotStop, " within ", bound), "node", n.Config.NodeID)
 	}
-	n.Kill()
+	n.Kill() // Whether or not the server has exited, nothing of its process may remain.
 }
 
 // ResetConnections resets the given percentage of the running process's connections.
 func (n *VirtualNode) ResetConnections(percent int) { n.process.Reset(percent) }
 
-// SpareConnections calls isSpared for each open connection that the node has dialed. A spared connection passes the
-// firewalls, as an established connection may pass a stateful firewall.
+// SpareConnections calls isSpared for each open connection that the node has dialed. If the result is true, the
+// connection passes the firewalls, as an established connection may pass a stateful firewall.
 func (n *VirtualNode) SpareConnections(isSpared func() bool) {
 	n.process.Spare(func(netip.AddrPort) bool { return isSpared() })
 }
 
-// Note adds a line about a fault to the node's log and steps, so that a reader sees the fault among its effects.
+// Note adds a line about a fault to the node's log and to the diagram, so that a reader sees the fault among its
+// effects.
 func (n *VirtualNode) Note(fault string) {
 	text := "FAULT: " + fault
-	logger := slog.New(slog.NewTextHandler(n.process.log, nil)) // This logger still works after a crash.
+	// The process's own logger would discard the line after a crash.
+	logger := slog.New(slog.NewTextHandler(n.process.log, nil))
 	logger.Info(text, "node", n.Config.NodeID)
-	n.recordStep(history.FaultStep, text)
+	n.recordEvent(history.FaultStep, text)
 }
 
-func (n *VirtualNode) recordStep(kind, text string) {
+// recordEvent adds an event to the diagram, if the run draws a diagram.
+func (n *VirtualNode) recordEvent(kind, text string) {
 	if n.observer != nil {
 		n.observer.Record(timeline.Event{Node: n.observer.Node, Kind: kind, Text: text})
-	}
-}
-
-// virtualProcess is one server, from its start until it ends. Go cannot kill goroutines, so a crashed server runs on
-// for a while without its disk and network. A dead process must have no effects, so the methods below discard whatever
-// the server reports after its crash.
-type virtualProcess struct {
-	*simnode.Process
-	log io.Writer
-}
-
-// Write forwards log lines until the process crashes.
-func (p *virtualProcess) Write(line []byte) (int, error) {
-	if p.HasCrashed() {
-		return len(line), nil
-	}
-	return p.log.Write(line)
-}
-
-func (p *virtualProcess) logger(level slog.Level) *slog.Logger {
-	return slog.New(slog.NewTextHandler(p, &slog.HandlerOptions{Level: level}))
-}
-
-// observe records the steps of a process until it crashes.
-func (p *virtualProcess) observe(observer timeline.Observer) {
-	record := observer.Record
-	observer.Record = func(step timeline.Event) {
-		if !p.HasCrashed() {
-			record(step)
-		}
-	}
-	p.Config.Tracer = observer.Trace
-	p.Config.Logger = slog.New(slog.NewMultiHandler(p.Config.Logger.Handler(), observer))
-}
-
-// reportRules passes the rules that the process follows to onRule, until the process crashes. An earlier tracer keeps
-// its events.
-func (p *virtualProcess) reportRules(onRule func(raft.Rule)) {
-	trace := p.Config.Tracer
-	p.Config.Tracer = func(e raft.Event) {
-		if trace != nil {
-			trace(e)
-		}
-		if onRule != nil && !p.HasCrashed() {
-			onRule(e.Rule)
-		}
 	}
 }
