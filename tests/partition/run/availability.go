@@ -1,7 +1,6 @@
 package run
 
 import (
-	"fmt"
 	"net/http"
 	"sync"
 	"time"
@@ -9,37 +8,39 @@ import (
 	"dbdb/tests/partition/history"
 )
 
-// This file records whether the cluster is available, as its HTTP clients experience it. health.go adds when the
-// cluster had to be available. The checkers in progress.go and status.go compare the two.
+// This file records when the cluster was available, as its HTTP clients have experienced it. health.go records when
+// the cluster had to be available, because a majority was healthy. The checkers in progress.go and status.go compare
+// the two records.
 
-// availability is that record for the whole cluster.
+// availability holds both records.
 type availability struct {
 	mu    sync.Mutex
 	nodes []nodeAvailability
 
-	// The clients' responses set these fields.
+	// RecordWrite sets these fields.
 	writes    int            // how many writes were acknowledged
-	lastWrite history.Op     // the latest write that was acknowledged, unless by a node with isOutsider
+	lastWrite history.Op     // the latest acknowledged write, not counting nodes with isOutsideMajority
 	leaders   []history.Span // a span for each term in which writes were acknowledged
-	term      string         // the term of the last span in leaders
+	lastTerm  string         // the term of the last span in leaders
 
-	// The code that injects faults sets these fields.
+	// health.go sets these fields.
 	outages      []history.Span // the times without a healthy majority; an ongoing outage ends at history.Never
 	healthySince time.Duration  // when the latest outage ended, or else when the workloads began
 }
 
-// nodeAvailability is the record for one node.
+// nodeAvailability is the part of availability that concerns one node.
 type nodeAvailability struct {
-	// The clients' responses set these fields.
-	lastSuccess, lastFailure history.Op    // the latest writes to this node with each outcome
-	rejectedReads            []history.Op  // the reads that got a 503 since a read last succeeded
-	lastRejectedRead         time.Duration // when a read last got a 503
+	// RecordWrite and RecordRead set these fields.
+	lastGoodWrite    history.Op    // the latest write to this node that succeeded
+	lastBadWrite     history.Op    // the latest write to this node that failed, or whose outcome is unknown
+	rejectedReads    []history.Op  // the reads that got a 503 since a read last succeeded
+	lastRejectedRead time.Duration // when a read last got a 503
 
-	// The code that injects faults sets these fields.
-	runningSince time.Duration // when the node was last resumed, or history.Never while it is paused
-	downSince    time.Duration // when the node's process ended, or 0 while there is a process
-	isOutsider   bool          // A healthy majority exists, but this node does not belong to it.
-	hadFirewall  bool          // Connections to this node have been blocked at some time.
+	// The nemesis, which injects the faults, sets these fields through health.go and handover.go.
+	runningSince      time.Duration // when the node was last resumed, or history.Never while it is paused
+	downSince         time.Duration // when the node's process ended, or 0 while there is a process
+	isOutsideMajority bool          // A healthy majority exists, but this node does not belong to it.
+	hadFirewall       bool          // Connections to this node have been blocked at some time.
 }
 
 // RecordWrite records the response to a write that the client has sent to its current node.
@@ -49,27 +50,28 @@ func (c *HTTPClient) RecordWrite(resp Response) {
 	defer a.mu.Unlock()
 	node := &a.nodes[c.Node]
 	if resp.Outcome != history.Succeeded {
-		node.lastFailure = resp.Op
+		node.lastBadWrite = resp.Op
 		return
 	}
-	node.lastSuccess = resp.Op
-	// The suite's clients reach even a leader behind a firewall, but its writes do not help the majority's clients.
-	if !node.isOutsider {
+	node.lastGoodWrite = resp.Op
+	// Firewalls do not apply to the suite's clients, so they can write even at a leader behind a firewall. Such a
+	// write does not show that the majority serves its own clients.
+	if !node.isOutsideMajority {
 		a.lastWrite = resp.Op
 	}
 	a.writes++
-	a.noteLeader(resp)
+	a.recordLeader(resp)
 }
 
-// noteLeader extends the span of the leader that a response names, or begins a new span. The caller holds a.mu.
-func (a *availability) noteLeader(resp Response) {
-	var number int
-	if _, err := fmt.Sscanf(resp.Header.Get(leaderHeader), "node%d", &number); err != nil {
-		return // The response names no leader.
+// recordLeader extends the span of the leader that a response names, or begins a new span. The caller holds a.mu.
+func (a *availability) recordLeader(resp Response) {
+	leader, hasLeader := resp.leader()
+	if !hasLeader {
+		return
 	}
-	leader := number - 1 // Node 0 has the name node1.
-	if term := resp.Header.Get(termHeader); term != a.term {
-		a.term = term
+	term := resp.Header.Get(termHeader)
+	if term != a.lastTerm {
+		a.lastTerm = term
 		a.leaders = append(a.leaders, history.Span{Name: "term " + term, Nodes: []int{leader}, From: resp.Return})
 	}
 	a.leaders[len(a.leaders)-1].To = resp.Return
@@ -102,8 +104,8 @@ func (n nodeAvailability) rejectsReadsSince() time.Duration {
 	return n.rejectedReads[0].Return
 }
 
-// of returns a copy of a node's record.
-func (a *availability) of(node int) nodeAvailability {
+// ofNode returns a copy of a node's record.
+func (a *availability) ofNode(node int) nodeAvailability {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.nodes[node]
@@ -121,16 +123,18 @@ func (r *Run) LastLeader() int {
 	return latest.Nodes[0]
 }
 
-// CommittedSince reports whether the latest acknowledged write began after the given time.
-func (r *Env) CommittedSince(at time.Duration) bool {
-	a := &r.availability
+// CommittedSince reports whether the latest acknowledged write began after the given time. It ignores the writes of
+// nodes outside the healthy majority.
+func (e *Env) CommittedSince(at time.Duration) bool {
+	a := &e.availability
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.lastWrite.Call > at
 }
 
-// spans returns the leaders and the outages of a run that has stopped at the time end.
-func (a *availability) spans(end time.Duration) (leaders, outages []history.Span) {
+// finish ends any ongoing outage at the time end, and returns the spans for the report. The run must have stopped, so
+// that nothing changes the spans any longer.
+func (a *availability) finish(end time.Duration) (leaders, outages []history.Span) {
 	a.endOutage(end)
 	return a.leaders, a.outages
 }

@@ -9,12 +9,12 @@ import (
 	"dbdb/tests/verdict"
 )
 
-// This file checks one part of the guarantee errors: an error of the Go client describes its own request, and does so
+// This file checks one part of the guarantee "errors": an error of the Go client describes its own request, and does so
 // unambiguously. Env.Record passes the error of each call here. The workloads check whether the error is also true.
 
-// ErrSibling is the cause with which CallContext cancels a call. It imitates an errgroup, which cancels the remaining
-// calls with the error of the call that failed. If the client returned this cause, the application would conclude that
-// its own condition had failed, although its write may have taken effect.
+// ErrSibling is the cause with which Env.CallContext cancels a call. It imitates an errgroup, which cancels a call with
+// the error of a sibling call that has failed. If the Go client returned this cause, the application would conclude
+// that the condition of its own write had failed, although the write may have taken effect.
 var ErrSibling = fmt.Errorf("another call failed: %w", client.ErrConditionFailed)
 
 // errorKinds are the errors that tell an application what its request did. They exclude each other.
@@ -26,8 +26,9 @@ var errorKinds = []error{
 	client.ErrNotFound,
 }
 
-// checkError expects that the error of an operation does not come from another call, and matches at most one kind.
-func (r *Env) checkError(op history.Op, err error) {
+// checkError reports a violation if the error of an operation comes from another call, or matches several errorKinds.
+// A nil err passes.
+func (e *Env) checkError(op history.Op, err error) {
 	var matched []error
 	for _, kind := range errorKinds {
 		if errors.Is(err, kind) {
@@ -43,5 +44,5 @@ func (r *Env) checkError(op history.Op, err error) {
 	default:
 		return
 	}
-	r.Violate(verdict.WrongResult, history.Errors, summary, op.As("→ %v", err))
+	e.Violate(verdict.WrongResult, history.Errors, summary, op.As("→ %v", err))
 }

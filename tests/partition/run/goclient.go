@@ -15,67 +15,70 @@ import (
 // This file creates instances of dbdb's Go client, which retries and fails over by itself. Each client connects through
 // a Link, which can inject faults. The run closes these clients when it stops.
 
-// NewClient returns a Go client that tries firstNode before the other nodes. Unless the link is patient, the run's
-// configuration may handicap the client: it may know only one node or only a load balancer, and it may give up early.
-func (r *Env) NewClient(firstNode int, link *Link) *client.Client {
-	cfg := client.Config{FixedEndpoints: r.World.FixedEndpoints}
-	for k := range r.Size {
-		node := (firstNode + k) % r.Size
-		cfg.Endpoints = append(cfg.Endpoints, r.backend.Addr(node))
+// NewClient returns a Go client that tries firstNode before the other nodes. Unless link.NoHandicaps is set, the
+// run's configuration may handicap the client: it may know only one node or a load balancer, and it may give up early.
+func (e *Env) NewClient(firstNode int, link *Link) *client.Client {
+	cfg := client.Config{FixedEndpoints: e.World.FixedEndpoints}
+	for k := range e.Size {
+		node := (firstNode + k) % e.Size
+		cfg.Endpoints = append(cfg.Endpoints, e.backend.Addr(node))
 	}
 	if link.NoHandicaps {
-		return r.Connect(cfg, link)
+		return e.Connect(cfg, link)
 	}
 	switch {
-	case r.World.BehindBalancer:
+	case e.World.BehindBalancer:
 		cfg.Endpoints = []string{cluster.BalancerAddr}
-		link.setRoute(r.balance)
-	case r.World.OneEndpoint:
+		link.setRoute(e.balance)
+	case e.World.OneEndpoint:
 		cfg.Endpoints = cfg.Endpoints[:1]
 	}
-	if r.World.Impatient {
-		cfg.RetryTimeout = time.Second
+	if e.World.Impatient {
+		cfg.RetryTimeout = impatientRetryTimeout
 	}
-	return r.Connect(cfg, link)
+	return e.Connect(cfg, link)
 }
 
+// impatientRetryTimeout is how long a client retries a call if the run has World.Impatient.
+const impatientRetryTimeout = time.Second
+
 // balance imitates a load balancer without health checks: a connection to the balancer goes to a random node.
-func (r *Env) balance(addr string) string {
+func (e *Env) balance(addr string) string {
 	if addr != cluster.BalancerAddr {
 		return addr
 	}
-	return r.backend.Addr(rand.IntN(r.Size))
+	return e.backend.Addr(rand.IntN(e.Size))
 }
 
 // NewClientAt returns a Go client that only ever uses one address.
-func (r *Env) NewClientAt(addr string, link *Link) *client.Client {
-	return r.Connect(client.Config{Endpoints: []string{addr}, FixedEndpoints: true}, link)
+func (e *Env) NewClientAt(addr string, link *Link) *client.Client {
+	return e.Connect(client.Config{Endpoints: []string{addr}, FixedEndpoints: true}, link)
 }
 
 // Connect returns a Go client with the caller's configuration, to which it adds the run's credentials and the link.
-func (r *Env) Connect(cfg client.Config, link *Link) *client.Client {
-	credentials := r.backend.Credentials()
+func (e *Env) Connect(cfg client.Config, link *Link) *client.Client {
+	credentials := e.backend.Credentials()
 	cfg.TLS = credentials.TLS
 	cfg.Token = credentials.AppToken
 	if link.NoHandicaps {
 		cfg.Token = credentials.OperatorToken // No fault revokes this token.
 	}
 	cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
-		number := link.dials.Add(1)
-		if r.isTakenOver(addr, cfg.Endpoints) {
+		connNumber := link.dials.Add(1)
+		if e.isTakenOver(addr, cfg.Endpoints) {
 			addr = cluster.StrangerAddr
 		} else {
 			addr = link.destination(addr)
 		}
-		conn, err := r.backend.Dial(ctx, addr)
+		conn, err := e.backend.Dial(ctx, addr)
 		if err != nil {
 			return nil, err
 		}
-		return link.wrap(conn, number), nil
+		return link.wrap(conn, connNumber), nil
 	}
 	c, err := client.New(cfg)
 	testkit.Must(err)
-	r.onStop(c.Close)
+	e.onStop(c.Close)
 	return c
 }
 
@@ -88,19 +91,24 @@ func (r *Run) TakeOver(addr string) (undo func()) {
 
 // isTakenOver reports whether an address leads a client to another cluster. The client's configured addresses are
 // exempt, because a client rightly trusts whichever cluster responds there.
-func (r *Env) isTakenOver(addr string, configured []string) bool {
-	taken := r.takenOver.Load()
+func (e *Env) isTakenOver(addr string, configured []string) bool {
+	taken := e.takenOver.Load()
 	return taken != nil && *taken == addr && !slices.Contains(configured, addr)
 }
 
-// CallContext returns the context for one call of a Go client. If the run has impatient clients, one in four contexts
-// expires early, with ErrSibling as its cause.
-func (r *Env) CallContext() (context.Context, context.CancelFunc) {
-	expiresEarly := r.World.Impatient && OneIn(4)
+// CallContext returns the context for one call of a Go client. If the run has World.Impatient, some contexts expire
+// early, with ErrSibling as their cause.
+func (e *Env) CallContext() (context.Context, context.CancelFunc) {
+	const (
+		expiryOdds = 4  // One in four contexts expires.
+		magnitudes = 13 // The upper limit of a timeout is one of 1 ms, 2 ms, 4 ms, and so on up to 4096 ms.
+	)
+	expiresEarly := e.World.Impatient && OneIn(expiryOdds)
 	if !expiresEarly {
-		return context.WithCancel(r.Ctx)
+		return context.WithCancel(e.Ctx)
 	}
-	// Draw the order of magnitude first, from 1 ms to 4 s, so that calls are canceled at every stage.
-	longest := time.Millisecond << rand.IntN(13)
-	return context.WithTimeoutCause(r.Ctx, rand.N(longest), ErrSibling)
+	// Draw the order of magnitude first, so that calls are canceled at every stage.
+	upperLimit := time.Millisecond << rand.IntN(magnitudes)
+	timeout := rand.N(upperLimit)
+	return context.WithTimeoutCause(e.Ctx, timeout, ErrSibling)
 }

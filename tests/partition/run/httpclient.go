@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
-	"fmt"
 	"io"
 	"maps"
 	"net"
@@ -18,16 +17,16 @@ import (
 	"dbdb/kvstore/api"
 	"dbdb/tests/partition/history"
 	"dbdb/tests/testkit"
-	"dbdb/tests/verdict"
 )
 
-// This file is a plain HTTP client for the workloads. It times each request, and decides what the response says about
-// the request's effect.
+// This file is a plain HTTP client for the workloads. It turns each request into an operation, with the times of its
+// call and its return. outcome.go decides what the response says about the request's effect.
 
 // HTTPClient sends each write once, to one node. Unlike dbdb's Go client, it has no retries that could hide a wrong
 // response, such as a 503 for a write that took effect.
 type HTTPClient struct {
-	*Env
+	*Env // the run, which supplies the clock and the network, and collects the violations
+
 	Guarantee string // the guarantee that an unexpected status violates
 	Name      string // the client's name in the evidence of a violation
 	Node      int    // the node that gets the requests
@@ -42,25 +41,27 @@ const noGuarantee = ""
 const NodeTimeout = 6 * time.Second
 
 // NewHTTPClient returns a client of a node. The timeout applies to each request, and 0 means no timeout.
-func (r *Env) NewHTTPClient(guarantee, name string, node int, timeout time.Duration) *HTTPClient {
+func (e *Env) NewHTTPClient(guarantee, name string, node int, timeout time.Duration) *HTTPClient {
 	if timeout != 0 {
-		timeout += r.World.TimeForSteps(2) // With slow links or disks, the checkers would otherwise get no response to judge.
+		// With slow links or disks, the checkers would otherwise get no response to judge.
+		const extraSteps = 2 // Each step is a round trip and an fsync.
+		timeout += e.World.TimeForSteps(extraSteps)
 	}
 	dial := func(_ context.Context, _, addr string) (net.Conn, error) {
 		// net/http keeps dialing after its request has ended, so a dial needs a limit of its own.
-		ctx, cancel := context.WithTimeout(r.Ctx, cmp.Or(timeout, NodeTimeout))
+		ctx, cancel := context.WithTimeout(e.Ctx, cmp.Or(timeout, NodeTimeout))
 		defer cancel()
-		return r.backend.Dial(ctx, addr)
+		return e.backend.Dial(ctx, addr)
 	}
 	transport := &http.Transport{
 		DialContext:         dial,
 		DisableCompression:  true,
-		TLSClientConfig:     r.backend.Credentials().TLS,
+		TLSClientConfig:     e.backend.Credentials().TLS,
 		TLSHandshakeTimeout: NodeTimeout,
 	}
-	r.onStop(transport.CloseIdleConnections)
+	e.onStop(transport.CloseIdleConnections)
 	httpClient := &http.Client{Transport: transport, Timeout: timeout}
-	return &HTTPClient{Env: r, Guarantee: guarantee, Name: name, Node: node, http: httpClient}
+	return &HTTPClient{Env: e, Guarantee: guarantee, Name: name, Node: node, http: httpClient}
 }
 
 // Send is SendWith without extra headers.
@@ -71,6 +72,7 @@ func (c *HTTPClient) Send(method, path, body string) Response {
 // SendWith makes one request, and reads the whole response. It reports a violation if the status is an error that a
 // valid request must not get. After any error it pauses, so that a caller's loop does not spin.
 func (c *HTTPClient) SendWith(header http.Header, method, path, body string) Response {
+	// A write that never got a connection has certainly failed, so note whether this request gets a connection.
 	var connected atomic.Bool
 	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}
 	ctx := httptrace.WithClientTrace(c.Ctx, trace)
@@ -87,48 +89,14 @@ func (c *HTTPClient) SendWith(header http.Header, method, path, body string) Res
 		return resp
 	}
 
-	if c.Guarantee != "" && !c.isAllowedError(resp) {
-		summary := fmt.Sprintf("unexpected status %d: %s", resp.Status, strings.TrimSpace(resp.Body))
-		c.Violate(verdict.WrongResult, c.Guarantee, summary, resp.Op)
-	}
-	c.Sleep(20 * time.Millisecond * time.Duration(c.World.PauseFactor))
+	c.checkFailure(resp)
+	const pauseAfterError = 20 * time.Millisecond
+	c.Sleep(pauseAfterError * time.Duration(c.World.PauseFactor))
 	return resp
 }
 
-// outcomeOf returns what a status says about the effect of a request, according to the API's documentation.
-func outcomeOf(status int, mayHaveWritten bool) history.Outcome {
-	switch status {
-	case http.StatusOK, http.StatusNoContent, http.StatusNotModified,
-		http.StatusNotFound, http.StatusNotAcceptable, http.StatusPreconditionFailed:
-		return history.Succeeded // A missing key or a false condition is also a definite result.
-	case noResponse, http.StatusGatewayTimeout:
-		if mayHaveWritten {
-			return history.Unknown
-		}
-		return history.Failed
-	case http.StatusInternalServerError:
-		return history.Unknown
-	default:
-		return history.Failed
-	}
-}
-
-// isAllowedError reports whether faults, load or the run's configuration can explain an error for a valid request.
-func (c *HTTPClient) isAllowedError(resp Response) bool {
-	if resp.Status == noResponse || resp.Status == http.StatusGatewayTimeout {
-		return true
-	}
-	switch resp.Code() {
-	case api.QuotaExceeded.Code:
-		return c.World.Quota != 0
-	case api.OtherVersion.Code:
-		return c.World.ClusterVersion != 0
-	}
-	return resp.Status == http.StatusServiceUnavailable || resp.Status == http.StatusTooManyRequests
-}
-
-// Open sends a request, and returns as soon as the response begins. It serves for streams, such as a watch. It does not
-// judge the status, and the caller must close the body.
+// Open sends a request, and returns as soon as the response begins. It is meant for streams, such as a watch. It does
+// not judge the status, and the caller must close the body.
 func (c *HTTPClient) Open(ctx context.Context, method, path, body string, header http.Header) (*http.Response, error) {
 	credentials := c.backend.Credentials()
 	addr := cmp.Or(c.Addr, c.backend.Addr(c.Node))

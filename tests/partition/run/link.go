@@ -9,13 +9,14 @@ import (
 	"dbdb/tests/testkit"
 )
 
-// This file injects faults between one Go client and the cluster. The faults between nodes never affect a client's
-// connections, so only a Link can lose a response whose write has taken effect, or cut off the holder of a lock.
+// This file injects faults between one Go client and the cluster. Partitions and firewalls between nodes never affect a
+// client's connections. A Link can lose a response, or cut off the holder of a lock, while all nodes stay healthy.
 
 // Link stands between one Go client and the nodes. The zero value injects no fault.
+// A link between two nodes is a different type, cluster.Link.
 type Link struct {
-	// NoHandicaps exempts the client from the handicaps that a run may give its clients. A patient client keeps all its
-	// endpoints, retries for the usual time, and has a token that no fault revokes.
+	// NoHandicaps exempts the client from the handicaps that a run may give its clients. The client then keeps all
+	// its endpoints, retries for the usual time, and has a token that no fault revokes.
 	NoHandicaps bool
 	// Lossy makes the link hold some responses back, and then break their connections.
 	Lossy bool
@@ -25,9 +26,10 @@ type Link struct {
 	Delay atomic.Int64
 
 	route atomic.Pointer[route] // nil unless connections are redirected
-	// The link numbers its connections from 1. Those up to silentUpTo drop their writes.
-	dials      atomic.Int64
-	silentUpTo atomic.Int64
+
+	// The link numbers its connections from 1, so that DropWrites can spare the connections that come later.
+	dials     atomic.Int64 // the number of the latest connection
+	dropsUpTo atomic.Int64 // Connections with a number up to this value drop their writes.
 }
 
 // A route returns where a new connection to addr really goes.
@@ -51,12 +53,12 @@ func (l *Link) destination(addr string) string {
 
 // DropWrites makes all open connections drop their writes without an error, like a firewall that has lost its state.
 // New connections work.
-func (l *Link) DropWrites() { l.silentUpTo.Store(l.dials.Load()) }
+func (l *Link) DropWrites() { l.dropsUpTo.Store(l.dials.Load()) }
 
-// wrap subjects the link's connection with the given number to the link's faults.
+// wrap returns a connection that suffers the link's faults. The number is what l.dials has counted for conn.
 func (l *Link) wrap(conn net.Conn, number int64) net.Conn {
-	isSilent := func() bool { return number <= l.silentUpTo.Load() }
-	return linkConn{Conn: testkit.DropWrites(conn, isSilent), link: l}
+	dropsWrites := func() bool { return number <= l.dropsUpTo.Load() }
+	return linkConn{Conn: testkit.DropWrites(conn, dropsWrites), link: l}
 }
 
 // linkConn applies Cut, Delay and Lossy to a connection.
@@ -82,7 +84,8 @@ const (
 func (c linkConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
 	time.Sleep(time.Duration(c.link.Delay.Load()))
-	if c.link.Lossy && n > 0 && OneIn(lossOdds) {
+	losesData := c.link.Lossy && n > 0 && OneIn(lossOdds)
+	if losesData {
 		time.Sleep(rand.N(longestHold))
 		c.Close()
 		return 0, net.ErrClosed

@@ -13,36 +13,38 @@ import (
 // This file records the state of every node when a run makes no progress. A client's timeout alone says little, because
 // the node that is stuck is often not the node for which the client waits.
 
-// startPoll begins to ask the nodes for their states. The caller holds r.mu.
-func (r *Env) startPoll() {
-	r.polled = make(chan struct{})
-	go r.pollNodes()
+// startCollectingNodeStates runs collectNodeStates in the background. The caller holds e.mu.
+func (e *Env) startCollectingNodeStates() {
+	e.statesCollected = make(chan struct{})
+	go e.collectNodeStates()
 }
 
-// pollNodes adds a description of each node to the result, and then closes r.polled.
-func (r *Env) pollNodes() {
+// collectNodeStates asks each node for its status, and adds a description of the answers to the result. It then closes
+// e.statesCollected.
+func (e *Env) collectNodeStates() {
 	const timeout = 2 * time.Second
-	states := make([]string, r.Size)
-	testkit.Concurrently(r.Size, func(node int) {
-		operator := r.NewHTTPClient(noGuarantee, "operator", node, timeout)
-		states[node] = history.NodeName(node) + " " + describeNode(operator.Status())
+	states := make([]string, e.Size)
+	testkit.Concurrently(e.Size, func(node int) {
+		operator := e.NewHTTPClient(noGuarantee, "operator", node, timeout)
+		status := operator.Status()
+		states[node] = history.NodeName(node) + " " + describeNode(status)
 	})
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.result.NodeStates = states
-	close(r.polled)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.result.NodeStates = states
+	close(e.statesCollected)
 }
 
-// abortAfterPoll aborts the run. It first waits for a poll that has begun, because the abort would cancel the poll's
-// requests.
-func (r *Env) abortAfterPoll() {
-	r.mu.Lock()
-	polled := r.polled
-	r.mu.Unlock()
-	if polled != nil {
-		<-polled
+// abortAfterNodeStates aborts the run. If collectNodeStates has been started, it first waits for that function, whose
+// requests the abort would cancel.
+func (e *Env) abortAfterNodeStates() {
+	e.mu.Lock()
+	collected := e.statesCollected
+	e.mu.Unlock()
+	if collected != nil {
+		<-collected
 	}
-	r.abort()
+	e.abort()
 }
 
 // describeNode turns a status into the rest of a sentence that begins with the node's name. The zero status stands for

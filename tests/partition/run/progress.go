@@ -9,77 +9,81 @@ import (
 	"dbdb/tests/verdict"
 )
 
-// This file checks the guarantee progress: while a majority of the nodes is healthy and connected, the cluster serves
+// This file checks the guarantee "progress": while a majority of the nodes is healthy and connected, the cluster serves
 // requests. The check sends no requests itself. It watches the outcomes that the workloads' HTTP clients record in
 // availability.go. It expects two things in any period of World.ProgressBound with such a majority:
 //
 //   - Some node of the majority acknowledges a write.
 //   - Some node of the majority does not reject all its reads.
 
-// CheckProgress checks the guarantee ten times a second, until the faults end.
-func CheckProgress(r *Env) {
+// CheckProgress checks the guarantee periodically, until the faults end.
+func CheckProgress(e *Env) {
+	const interval = 100 * time.Millisecond
 	countedWrites := 0
-	for r.Running() {
-		a := &r.availability
+	for e.Running() {
+		a := &e.availability
 		a.mu.Lock()
 		isHealthy, healthySince := a.isHealthy(), a.healthySince
 		lastWrite, writes := a.lastWrite, a.writes
 		a.mu.Unlock()
 
-		r.Checked(history.Progress, writes-countedWrites)
+		e.Checked(history.Progress, writes-countedWrites) // Each new write counts as a checked operation.
 		countedWrites = writes
 		if isHealthy {
-			// Progress is due only since the majority has existed, and since the workloads have been sending requests.
-			dueSince := max(healthySince, r.writesExpectedFrom())
-			r.checkReadsSucceed(dueSince)
-			r.checkWritesSucceed(dueSince, lastWrite)
+			// The time limit runs only while the majority exists and the workloads send requests (see silence.go).
+			dueSince := max(healthySince, e.writesExpectedFrom())
+			e.checkReadsSucceed(dueSince)
+			e.checkWritesSucceed(dueSince, lastWrite)
 		}
-		r.Sleep(100 * time.Millisecond)
+		e.Sleep(interval)
 	}
 }
 
-func (r *Env) checkReadsSucceed(dueSince time.Duration) {
-	bound := r.progressBound()
-	failingSince := max(dueSince, r.majorityRejectsReadsSince())
-	if r.Overdue(failingSince, bound) {
+// checkReadsSucceed reports a violation if the whole majority has rejected all reads for too long after dueSince.
+func (e *Env) checkReadsSucceed(dueSince time.Duration) {
+	bound := e.progressBound()
+	failingSince := max(dueSince, e.majorityRejectsReadsSince())
+	if e.Overdue(failingSince, bound) {
 		const format = "for %v, every node of a majority that was healthy and connected rejected all reads"
-		r.Violate(verdict.NoProgress, history.Progress, fmt.Sprintf(format, bound))
+		e.Violate(verdict.NoProgress, history.Progress, fmt.Sprintf(format, bound))
 	}
 }
 
-func (r *Env) checkWritesSucceed(dueSince time.Duration, lastWrite history.Op) {
-	bound := r.progressBound()
+// checkWritesSucceed reports a violation if too much time has passed since both dueSince and the last write.
+func (e *Env) checkWritesSucceed(dueSince time.Duration, lastWrite history.Op) {
+	bound := e.progressBound()
 	failingSince := max(dueSince, lastWrite.Return)
-	if r.Overdue(failingSince, bound) {
+	if e.Overdue(failingSince, bound) {
 		const format = "for %v, no write succeeded at any node of a majority that was healthy and connected"
-		r.Violate(verdict.NoProgress, history.Progress, fmt.Sprintf(format, bound),
+		e.Violate(verdict.NoProgress, history.Progress, fmt.Sprintf(format, bound),
 			lastWrite.As("the majority's last acknowledged write"),
-			r.Event("its clients", "still no write acknowledged"))
+			e.Event("its clients", "still no write acknowledged"))
 	}
 }
 
-// majorityRejectsReadsSince returns since when every node of the healthy majority has rejected all reads. It returns
-// history.Never if one of those nodes does not reject them.
-func (r *Env) majorityRejectsReadsSince() (since time.Duration) {
-	for node := range r.Size {
-		if record := r.availability.of(node); !record.isOutsider {
+// majorityRejectsReadsSince returns the time since which every node of the healthy majority has rejected all reads. If
+// any such node does not reject all reads, it returns history.Never, from which no time limit ever runs out.
+func (e *Env) majorityRejectsReadsSince() (since time.Duration) {
+	for node := range e.Size {
+		record := e.availability.ofNode(node)
+		if !record.isOutsideMajority {
 			since = max(since, record.rejectsReadsSince())
 		}
 	}
 	return since
 }
 
-// AllowSlowWorld gives the cluster as much time as it would get in the configuration w, until undo is called. A fault
-// that slows all links needs that.
+// AllowSlowWorld replaces the time limit for progress by the limit of the slower configuration w, until undo is called.
+// A fault that slows all links calls it, because the run's own limit assumes faster links.
 func (r *Run) AllowSlowWorld(w cluster.World) (undo func()) {
 	r.slowedWorld.Store(&w)
 	return func() { r.slowedWorld.Store(nil) }
 }
 
 // progressBound returns how long the cluster may make no progress, at the present speed of its links.
-func (r *Env) progressBound() time.Duration {
-	if slowed := r.slowedWorld.Load(); slowed != nil {
+func (e *Env) progressBound() time.Duration {
+	if slowed := e.slowedWorld.Load(); slowed != nil {
 		return slowed.ProgressBound()
 	}
-	return r.World.ProgressBound()
+	return e.World.ProgressBound()
 }

@@ -11,29 +11,34 @@ import (
 // This file records what has happened in a run, for its report: the operations, the faults, and how much was checked.
 // violations.go records what went wrong.
 
-// Record runs a call of the Go client, and returns it as an operation with its times and its outcome. Record also
-// checks the form of the call's error, and adds the operation to the report's charts.
-func (r *Env) Record(clientName string, call func() error) history.Op {
-	op := history.Op{Client: clientName, Call: r.Now()}
+// Record runs a call of the Go client, and returns it as an operation with its times and its outcome. Record also adds
+// the operation to the report's charts, and reports a violation if the call's error is ambiguous (see clienterrors.go).
+func (e *Env) Record(clientName string, call func() error) history.Op {
+	op := history.Op{Client: clientName, Call: e.Now()}
 	err := call()
-	op.Return = r.Now()
+	op.Return = e.Now()
+	op.Outcome = outcomeOfCall(err)
+	e.checkError(op, err)
+	e.addSample(history.Sample{Op: op, Retried: true})
+	return op
+}
+
+// outcomeOfCall returns what the error of a call of the Go client says about the call's effect.
+func outcomeOfCall(err error) history.Outcome {
 	switch {
 	case err == nil:
-		op.Outcome = history.Succeeded
+		return history.Succeeded
 	case errors.Is(err, client.ErrOutcomeUnknown):
-		op.Outcome = history.Unknown
+		return history.Unknown
 	default:
-		op.Outcome = history.Failed
+		return history.Failed
 	}
-	r.checkError(op, err)
-	r.addSample(history.Sample{Op: op, Retried: true})
-	return op
 }
 
 // Event returns an operation that happens now and takes no time, such as the arrival of a watch event. A checker can
 // then cite the event as evidence.
-func (r *Env) Event(clientName, format string, args ...any) history.Op {
-	now := r.Now()
+func (e *Env) Event(clientName, format string, args ...any) history.Op {
+	now := e.Now()
 	op := history.Op{Client: clientName, Call: now, Return: now, Outcome: history.Succeeded}
 	return op.As(format, args...)
 }
@@ -41,32 +46,34 @@ func (r *Env) Event(clientName, format string, args ...any) history.Op {
 // Chart adds a response to the report's charts of latency and errors.
 func (c *HTTPClient) Chart(resp Response) { c.addSample(history.Sample{Op: resp.Op}) }
 
-// ChartTimed adds a request to the report's chart of latency, together with the time that the request was allowed.
-func (r *Env) ChartTimed(op history.Op, bound time.Duration) {
-	r.addSample(history.Sample{Op: op, Bound: bound})
+// ChartTimed adds a request to the report's chart of latency, together with the longest time that the guarantee
+// "latency" allows for the request.
+func (e *Env) ChartTimed(op history.Op, bound time.Duration) {
+	e.addSample(history.Sample{Op: op, Bound: bound})
 }
 
-func (r *Env) addSample(s history.Sample) {
-	if r.faultsEnded.Load() {
+// addSample keeps a sample for the charts, unless the faults have ended.
+func (e *Env) addSample(s history.Sample) {
+	if e.faultsEnded.Load() {
 		return // The workloads' many final reads would dwarf the rest of the chart.
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.samples = append(r.samples, s)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.samples = append(e.samples, s)
 }
 
 // Checked counts operations that a guarantee's checker has judged. A guarantee whose count stays at 0 does not pass.
-func (r *Env) Checked(guarantee string, ops int) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.result.Checked[guarantee] += ops
+func (e *Env) Checked(guarantee string, ops int) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.result.Checked[guarantee] += ops
 }
 
 // Reach records that a request has run into one of dbdb's limits. A long campaign of seeds must reach every limit.
-func (r *Env) Reach(limit history.Limit) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.result.Reached[limit] = true
+func (e *Env) Reach(limit history.Limit) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.result.Reached[limit] = true
 }
 
 // AddFault records a fault that has affected the given nodes from begin until now.

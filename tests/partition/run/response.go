@@ -2,6 +2,7 @@ package run
 
 import (
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"strconv"
@@ -17,7 +18,7 @@ import (
 // response violates a guarantee.
 type Response struct {
 	history.Op
-	Status int // the HTTP status, or 0 unless a whole response arrived
+	Status int // the HTTP status, or noResponse unless a whole response arrived
 	Header http.Header
 	Body   string
 }
@@ -59,10 +60,20 @@ func (r Response) Leadership() string {
 	return leader + " in term " + r.Header.Get(termHeader)
 }
 
+// leader returns the node that the response names as the leader, if it names a node of the cluster.
+func (r Response) leader() (node int, ok bool) {
+	var number int
+	_, err := fmt.Sscanf(r.Header.Get(leaderHeader), "node%d", &number)
+	if err != nil {
+		return 0, false
+	}
+	return number - 1, true // Node 0 has the name node1.
+}
+
 // Number returns the value of a numeric header, or 0 if the header is missing. The number may be quoted, as in
 // an ETag.
 func (r Response) Number(header string) uint64 {
 	digits := strings.Trim(r.Header.Get(header), `"`)
-	n, _ := strconv.ParseUint(digits, 10, 64)
+	n, _ := strconv.ParseUint(digits, 10, 64) // An empty string yields 0.
 	return n
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -14,7 +13,8 @@ import (
 	"dbdb/tests/verdict"
 )
 
-// This file is the life of a run. The caller calls New, starts the nodes, and then calls Exercise, Stop and Finish.
+// This file starts and stops a run. The caller calls New, starts the nodes, and then calls Exercise, Stop and Finish.
+// Finish is in finish.go.
 
 // Run is one cluster under faults. It adds control of the cluster to the Env that the workloads get.
 type Run struct {
@@ -27,7 +27,7 @@ type Run struct {
 type Config struct {
 	Seed  uint64
 	World cluster.World
-	// Until, if set, names a guarantee. The run then ends early only if that guarantee or progress is violated.
+	// Until, if set, names a guarantee. The run then ends early only if that guarantee or "progress" is violated.
 	Until string
 	// OnViolation, if set, is called at once with the first violation of each guarantee, and with any graver violation.
 	OnViolation func(history.Violation)
@@ -35,7 +35,7 @@ type Config struct {
 
 // New starts the clock of a run. It starts no node.
 func New(t *testing.T, backend cluster.Backend, config Config) *Run {
-	virtual, _ := backend.(*cluster.Virtual)
+	virtual, _ := backend.(*cluster.Virtual) // The result is nil for any other backend.
 	env := &Env{
 		Seed:    config.Seed,
 		World:   config.World,
@@ -63,8 +63,7 @@ func (r *Run) Exercise(workloads map[string]func(*Env), injectFaults func()) {
 	if r.World.Runs(history.Backups) {
 		r.RestoreTarget = r.Backend.StartOtherCluster()
 	}
-	c := r.NewClient(0, &Link{NoHandicaps: true})
-	_, err := c.Set(r.Ctx, LastingKey, "")
+	err := r.writeLastingKey()
 	if err != nil {
 		summary := "a healthy cluster did not accept the initial state: " + err.Error()
 		r.Violate(verdict.NoProgress, history.Progress, summary)
@@ -75,7 +74,7 @@ func (r *Run) Exercise(workloads map[string]func(*Env), injectFaults func()) {
 	var running sync.WaitGroup
 	// If injectFaults ends the test with t.Fatal or t.Skip, these deferred calls still stop the workloads.
 	defer running.Wait()
-	defer r.abortAfterPoll()
+	defer r.abortAfterNodeStates()
 	for _, g := range history.Guarantees() {
 		workload := workloads[g.Name]
 		if workload == nil || !r.shouldExercise(g) {
@@ -90,12 +89,21 @@ func (r *Run) Exercise(workloads map[string]func(*Env), injectFaults func()) {
 	injectFaults()
 	r.faultsEnded.Store(true)
 
-	timeout := time.AfterFunc(2*r.World.RecoveryBound(), r.reportUnfinished)
-	defer timeout.Stop()
+	// If a workload hangs, reportUnfinished reports a violation. That aborts the run, and so ends the wait.
+	timeToFinish := 2 * r.World.RecoveryBound()
+	watchdog := time.AfterFunc(timeToFinish, r.reportUnfinished)
+	defer watchdog.Stop()
 	running.Wait()
 }
 
-// shouldExercise reports whether both the backend and the world allow the workload of a guarantee.
+func (r *Run) writeLastingKey() error {
+	const firstNode = 0
+	c := r.NewClient(firstNode, &Link{NoHandicaps: true})
+	_, err := c.Set(r.Ctx, LastingKey, "")
+	return err
+}
+
+// shouldExercise reports whether both the backend and the run's configuration allow the workload of a guarantee.
 func (r *Run) shouldExercise(g history.Guarantee) bool {
 	if g.VirtualOnly && !r.IsVirtual() {
 		return false
@@ -105,50 +113,18 @@ func (r *Run) shouldExercise(g history.Guarantee) bool {
 
 // Stop checks the nodes' logs one last time, ends the run, and closes its clients.
 func (r *Run) Stop() {
-	fromStart := make([]int, r.Size)
-	r.checkLogs(fromStart)
-	r.abortAfterPoll()
+	r.checkWholeLogs()
+	r.abortAfterNodeStates()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, cleanup := range r.cleanups {
 		cleanup()
 	}
-	r.result.Duration = max(r.Now(), time.Second) // The charts divide by the duration.
+	r.result.Duration = max(r.Now(), time.Second) // The charts divide by the duration, so it must not be 0.
 }
 
-// Finish checks the recorded reads and writes against the model, and returns the result. The run must have stopped.
-func (r *Run) Finish() history.Result {
-	result := r.result
-	result.Buckets = history.Summarize(r.samples, result.Duration)
-	result.Leaders, result.Outages = r.availability.spans(result.Duration)
-
-	// Among equally grave violations, those of the model come first, because they name the operations at which things
-	// began to go wrong.
-	reported := result.Violations
-	slices.SortFunc(reported, func(a, b history.Violation) int { return rank(a) - rank(b) })
-	result.Violations = r.Recorded.Check()
-	for _, v := range reported {
-		result.Add(v)
-	}
-	for k := range result.Violations {
-		v := &result.Violations[k]
-		v.Logs = r.logsAround(v)
-	}
-	result.PutGravestFirst()
-	return result
-}
-
-// rank orders violations as the report orders their guarantees, except that progress comes first. A cluster that is
-// stuck explains why keys do not expire, or why watches lag.
-func rank(v history.Violation) int {
-	if v.Guarantee == history.Progress {
-		return -1
-	}
-	return slices.IndexFunc(history.Guarantees(), func(g history.Guarantee) bool { return g.Name == v.Guarantee })
-}
-
-// ShowProgress prints a line after each interval, until the faults end. A run in real time would otherwise be silent
-// for minutes.
+// ShowProgress prints the numbers of faults and operations after each interval, until the faults end. A run on real
+// processes would otherwise print nothing for minutes.
 func (r *Run) ShowProgress(interval time.Duration) {
 	for {
 		r.Sleep(interval)

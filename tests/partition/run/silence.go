@@ -7,11 +7,11 @@ import (
 	"dbdb/tests/partition/history"
 )
 
-// This file lets a fault stop the workloads for a while, which is called a silence. Steady writes would hide a node that
-// is stuck, because the next entry or the next snapshot frees the node.
+// This file lets a fault stop the workloads for a while, which is called a silence. Steady writes would hide a node
+// that is stuck, because the next entry or the next snapshot frees the node.
 //
-// The checkers of progress and status require writes to succeed within a time limit. Nobody writes during a silence, so
-// this file also tells those checkers from when to count.
+// The checkers in progress.go and status.go require writes to succeed within a time limit. Nobody writes during a
+// silence, so this file also tells those checkers when their time limits begin.
 
 // silence says whether the workloads are stopped. The zero value lets them run.
 type silence struct {
@@ -41,8 +41,8 @@ func (r *Run) SetSilent(isSilent bool) {
 
 // AwaitSilenceEnd waits while the workloads are stopped. A workload that writes must call it between its operations,
 // either directly or through Think.
-func (r *Env) AwaitSilenceEnd() {
-	s := &r.silence
+func (e *Env) AwaitSilenceEnd() {
+	s := &e.silence
 	s.mu.Lock()
 	ended := s.ended
 	s.mu.Unlock()
@@ -51,12 +51,12 @@ func (r *Env) AwaitSilenceEnd() {
 	}
 	select {
 	case <-ended:
-	case <-r.Ctx.Done():
+	case <-e.Ctx.Done():
 	}
 }
 
-// RestartTimeLimits makes the checkers of progress and status count from now. A fault that interrupts the recovery from
-// another fault calls it, because the cluster must then recover anew.
+// RestartTimeLimits makes the time limits of the checkers begin now. It is for a fault that strikes while the cluster
+// recovers from an earlier fault, because the recovery must then start again.
 func (r *Run) RestartTimeLimits() {
 	s := &r.silence
 	s.mu.Lock()
@@ -64,8 +64,9 @@ func (r *Run) RestartTimeLimits() {
 	s.writesExpectedFrom = max(s.writesExpectedFrom, r.Now()) // During a silence, the time stays at history.Never.
 }
 
-func (r *Env) writesExpectedFrom() time.Duration {
-	s := &r.silence
+// writesExpectedFrom returns the time at which the checkers' limits begin, or history.Never during a silence.
+func (e *Env) writesExpectedFrom() time.Duration {
+	s := &e.silence
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.writesExpectedFrom

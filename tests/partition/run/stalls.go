@@ -17,15 +17,17 @@ type stalls struct {
 	probeDue atomic.Pointer[time.Time] // when the current probe should end, or nil if there is no probe
 }
 
-// Overdue reports whether more than bound has passed since the given time of the run. It extends the bound by twice the
-// longest stall of the test machine.
-func (r *Env) Overdue(since, bound time.Duration) bool {
-	elapsed := r.Now() - since
-	return elapsed > bound+2*r.stalls.longestSoFar()
+// Overdue reports whether more than bound has passed since the given time of the run. It extends the bound to allow for
+// stalls of the test machine. Nothing is overdue since history.Never.
+func (e *Env) Overdue(since, bound time.Duration) bool {
+	const toleratedStalls = 2
+	elapsed := e.Now() - since
+	extension := toleratedStalls * e.stalls.longestSoFar()
+	return elapsed > bound+extension
 }
 
-// longestSoFar includes a stall that MeasureStalls has not recorded yet. The probe may still be stuck, or may not have
-// been scheduled since the machine woke up.
+// longestSoFar returns the longest stall, including a stall that MeasureStalls has not recorded yet. The current probe
+// may still be stuck, or may not have been scheduled since the machine woke up.
 func (s *stalls) longestSoFar() time.Duration {
 	var ongoing time.Duration
 	if due := s.probeDue.Load(); due != nil {
@@ -34,8 +36,8 @@ func (s *stalls) longestSoFar() time.Duration {
 	return max(ongoing, time.Duration(s.longest.Load()))
 }
 
-// MeasureStalls probes the machine until the run ends. A probe sleeps, and then writes and syncs a file in dir. Whatever
-// time it takes beyond its sleep is a stall.
+// MeasureStalls probes the machine until the run ends. A probe sleeps, and then writes and syncs a file in dir.
+// Whatever time it takes beyond its sleep is a stall.
 func (r *Run) MeasureStalls(dir string) {
 	const (
 		interval = 100 * time.Millisecond
@@ -54,7 +56,8 @@ func (r *Run) MeasureStalls(dir string) {
 		due := time.Now().Add(interval)
 		s.probeDue.Store(&due)
 		time.Sleep(interval)
-		if err := writeDurably(file, page); err != nil {
+		err := writeDurably(file, page)
+		if err != nil {
 			continue // A failed write says nothing about the disk's speed.
 		}
 		stall := time.Since(due)

@@ -12,33 +12,42 @@ import (
 	"dbdb/tests/verdict"
 )
 
-// This file checks the guarantee status: what a node tells its operator agrees with what its clients experience.
+// This file checks the guarantee "status": what a node tells its operator agrees with what its clients experience.
 //
-// Once a second, the check asks each node for the report that dbdb status prints. It compares the report with the
-// outcomes of the workloads' requests to that node, which availability.go records. A node needs time to notice a change,
-// so the two may disagree for up to World.ProgressBound. But a report must never count a node as up that was already
-// down when the report was requested.
+// The check periodically asks each node for the report that "dbdb status" prints. A report says whether the cluster is
+// available, whether the node itself is ready, and which of its peers are up. The check expects two things:
+//
+//   - The report agrees with the outcomes of the workloads' requests to that node, which availability.go records.
+//     A node needs time to notice a change, so the report and the outcomes may disagree for up to
+//     World.ProgressBound.
+//   - The report never counts a peer as up that was already down when the report was requested.
+
+const (
+	statusInterval = time.Second // the pause between two requests for a node's report
+	statusTimeout  = time.Second // how long a node may take to respond
+)
 
 // PollStatus checks the guarantee at every node, until the faults end.
-func PollStatus(r *Env) {
-	testkit.Concurrently(r.Size, func(node int) {
+func PollStatus(e *Env) {
+	testkit.Concurrently(e.Size, func(node int) {
 		p := statusPoller{
-			HTTPClient:   r.NewHTTPClient(history.Status, "operator", node, time.Second),
-			lastNotReady: r.Now(),
+			HTTPClient:   e.NewHTTPClient(history.Status, "operator", node, statusTimeout),
+			lastNotReady: e.Now(),
 		}
-		for r.Running() {
+		for e.Running() {
 			p.poll()
-			r.Sleep(time.Second)
+			e.Sleep(statusInterval)
 		}
 	})
 }
 
 // statusPoller polls one node, and remembers for how long the node has been saying the same.
 type statusPoller struct {
-	*HTTPClient
-	hasClaim        bool          // The latest poll returned a report.
-	saysUnavailable bool          // That report called the cluster unavailable.
-	claimSince      time.Duration // when the unbroken series of reports with the same claim began
+	*HTTPClient // the operator's client of the node
+
+	hasReport       bool          // The latest poll returned a report.
+	saysUnavailable bool          // The latest report called the cluster unavailable.
+	saysSameSince   time.Duration // when the unbroken series of reports with this value of saysUnavailable began
 	lastNotReady    time.Duration // when the node last said that it was not ready, or gave no report
 }
 
@@ -48,52 +57,56 @@ type clusterReport struct {
 	Ready   bool
 	Nodes   []struct {
 		Name    string
-		Answers bool
+		Answers bool // The peer is up: it responded while the report was made.
 	}
 }
 
-// poll fetches one report, and checks it.
+// poll fetches one report, remembers what it says, and checks it.
 func (p *statusPoller) poll() {
 	resp := p.Send(http.MethodGet, "/v1/cluster", "")
 	var report clusterReport
 	err := json.Unmarshal([]byte(resp.Body), &report)
 	if resp.Outcome != history.Succeeded || err != nil {
 		// A node that gives no report claims nothing, so the time limits begin anew.
-		p.hasClaim = false
+		p.hasReport = false
 		p.lastNotReady = p.Now()
 		return
 	}
 
-	saysUnavailable := report.Summary.Level == "bad"
-	if !p.hasClaim || saysUnavailable != p.saysUnavailable {
-		p.hasClaim = true
-		p.saysUnavailable = saysUnavailable
-		p.claimSince = resp.Return
-	}
-	if !report.Ready {
-		p.lastNotReady = resp.Return
-	}
-
-	polled := resp.As("status → %s", report.Summary.Text)
-	p.checkPeers(report, polled)
-	p.checkAgainstRequests(polled)
+	p.remember(report, resp.Return)
+	evidence := resp.As("status → %s", report.Summary.Text)
+	p.checkPeers(report, evidence)
+	p.checkAgainstRequests(evidence)
 	p.Checked(history.Status, 1)
 }
 
+// remember records what the node has said in a report that arrived at the given time.
+func (p *statusPoller) remember(report clusterReport, at time.Duration) {
+	saysUnavailable := report.Summary.Level == "bad"
+	if !p.hasReport || saysUnavailable != p.saysUnavailable {
+		p.hasReport = true
+		p.saysUnavailable = saysUnavailable
+		p.saysSameSince = at
+	}
+	if !report.Ready {
+		p.lastNotReady = at
+	}
+}
+
 // checkPeers expects that a report counts no node as up that has been down since before the poll.
-func (p *statusPoller) checkPeers(report clusterReport, polled history.Op) {
+func (p *statusPoller) checkPeers(report clusterReport, evidence history.Op) {
 	for _, peer := range report.Nodes {
-		if peer.Answers && p.wasDownSince(peer.Name, polled.Call) {
+		if peer.Answers && p.wasDownSince(peer.Name, evidence.Call) {
 			summary := "a report counted " + peer.Name + " as up, although its process had ended before the request"
-			p.Violate(verdict.WrongResult, history.Status, summary, polled)
+			p.Violate(verdict.WrongResult, history.Status, summary, evidence)
 		}
 	}
 }
 
 // checkAgainstRequests expects that the node's claims have not contradicted its clients for too long.
-func (p *statusPoller) checkAgainstRequests(polled history.Op) {
+func (p *statusPoller) checkAgainstRequests(evidence history.Op) {
 	bound := p.World.ProgressBound()
-	requests := p.availability.of(p.Node)
+	requests := p.availability.ofNode(p.Node)
 	expectedFrom := p.writesExpectedFrom()
 	// disagree reports whether a claim and the clients' experience, each unchanged since the given time, have coexisted
 	// for longer than the bound. Time without requests does not count.
@@ -101,31 +114,34 @@ func (p *statusPoller) checkAgainstRequests(polled history.Op) {
 		return p.Overdue(max(claimSince, experienceSince, expectedFrom), bound)
 	}
 	violate := func(what string, request history.Op) {
-		p.Violate(verdict.NoProgress, history.Status, fmt.Sprintf("for %v, %s", bound, what), request, polled)
+		p.Violate(verdict.NoProgress, history.Status, fmt.Sprintf("for %v, %s", bound, what), request, evidence)
 	}
 
-	writesFailSince := requests.lastSuccess.Return
-	// The end of an outage also restarts this time. If a node of the quorum keeps restarting, the reports may rightly
-	// miss that node, although each request outlasts the restart and succeeds.
-	allSucceedSince := max(requests.lastFailure.Return, requests.lastRejectedRead, p.availability.lastRecovery())
+	writesFailSince := requests.lastGoodWrite.Return
+	lastFailure := max(requests.lastBadWrite.Return, requests.lastRejectedRead)
+	// Successes count only from the end of the latest outage. If a node of the quorum keeps restarting, the reports may
+	// rightly miss that node, although each request outlasts the restart and succeeds.
+	allSucceedSince := max(lastFailure, p.availability.lastRecovery())
 	switch {
-	case !p.saysUnavailable && disagree(p.claimSince, writesFailSince):
-		violate("a node reported a working cluster while all its writes failed", requests.lastFailure)
+	case !p.saysUnavailable && disagree(p.saysSameSince, writesFailSince):
+		violate("a node reported a working cluster while all its writes failed", requests.lastBadWrite)
 	case disagree(p.lastNotReady, writesFailSince):
-		violate("a node was ready while all its writes failed", requests.lastFailure)
+		violate("a node was ready while all its writes failed", requests.lastBadWrite)
 	case disagree(p.lastNotReady, requests.rejectsReadsSince()):
-		violate("a node was ready while it rejected all reads", requests.rejectedReads[0])
-	case p.saysUnavailable && disagree(p.claimSince, allSucceedSince):
-		violate("a node reported an unavailable cluster while all its requests succeeded", requests.lastSuccess)
+		firstRejected := requests.rejectedReads[0]
+		violate("a node was ready while it rejected all reads", firstRejected)
+	case p.saysUnavailable && disagree(p.saysSameSince, allSucceedSince):
+		violate("a node reported an unavailable cluster while all its requests succeeded", requests.lastGoodWrite)
 	}
 }
 
 // wasDownSince reports whether the named node went down before the given time, and is still down.
-func (r *Env) wasDownSince(name string, at time.Duration) bool {
-	for node := range r.Size {
+func (e *Env) wasDownSince(name string, at time.Duration) bool {
+	for node := range e.Size {
 		if history.NodeName(node) == name {
-			downSince := r.availability.of(node).downSince
-			return downSince != 0 && downSince < at
+			downSince := e.availability.ofNode(node).downSince
+			isDown := downSince != 0
+			return isDown && downSince < at
 		}
 	}
 	return false

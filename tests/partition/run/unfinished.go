@@ -12,7 +12,7 @@ import (
 	"dbdb/tests/verdict"
 )
 
-// This file reports a run whose workloads do not finish, although all faults are healed. A bare timeout would leave the
+// This file reports a run whose workloads do not finish, although all faults are healed. A mere timeout would leave the
 // reader guessing, so the report says which workloads hang, in which requests, and where their goroutines wait.
 
 // unfinished lists what has begun, but not ended.
@@ -21,16 +21,16 @@ type unfinished struct {
 	requests  ongoing[history.Op] // of all HTTPClients
 }
 
-// reportUnfinished reports the workloads that are still running as a violation of progress.
-func (r *Env) reportUnfinished() {
-	now := r.Now()
-	workloads := r.unfinished.workloads.all()
+// reportUnfinished reports the workloads that are still running as a violation of the guarantee "progress".
+func (e *Env) reportUnfinished() {
+	now := e.Now()
+	workloads := e.unfinished.workloads.all()
 	slices.Sort(workloads)
 	stacks := Stacks()
 
 	// The terminal shows only the last operations. The oldest request is the likeliest cause, so it must come last.
-	calls := r.goClientCalls(stacks)
-	requests := r.unfinished.requests.all()
+	calls := e.goClientCalls(stacks)
+	requests := e.unfinished.requests.all()
 	slices.Reverse(requests)
 	hanging := slices.Concat(calls, requests)
 	for k := range hanging {
@@ -39,7 +39,7 @@ func (r *Env) reportUnfinished() {
 	}
 
 	const summary = "the clients did not finish after all faults were healed. These workloads hang: "
-	r.report(history.Violation{
+	e.report(history.Violation{
 		Kind:      verdict.NoProgress,
 		Guarantee: history.Progress,
 		Summary:   summary + strings.Join(workloads, ", "),
@@ -50,7 +50,12 @@ func (r *Env) reportUnfinished() {
 }
 
 // clientCall matches the place in a stack at which the suite calls the Go client. Each frame takes two lines, and the
-// callee comes before its caller.
+// callee comes before its caller:
+//
+//	dbdb/httpapi/client.(*Client).Set(...)
+//		.../httpapi/client/client.go:100
+//	dbdb/tests/partition/workload.write(...)
+//		.../tests/partition/workload/users.go:50
 var clientCall = regexp.MustCompile(`(?m)` +
 	`^dbdb/httpapi/(client\.\S+)\(.*\n` + // the client's function, which is captured
 	`.*\n` + // its file and line
@@ -59,12 +64,15 @@ var clientCall = regexp.MustCompile(`(?m)` +
 
 // goClientCalls returns an operation for each call of the Go client that is in progress. Workloads call the Go client
 // directly, so only the stacks show these calls.
-func (r *Env) goClientCalls(stacks []string) (calls []history.Op) {
+func (e *Env) goClientCalls(stacks []string) (calls []history.Op) {
 	for _, stack := range stacks {
-		if match := clientCall.FindStringSubmatch(stack); match != nil {
-			function, callerLine := match[1], match[2]
-			calls = append(calls, r.Event("Go client", "%s, called at %s", function, callerLine))
+		match := clientCall.FindStringSubmatch(stack)
+		if match == nil {
+			continue
 		}
+		function, callerLine := match[1], match[2]
+		call := e.Event("Go client", "%s, called at %s", function, callerLine)
+		calls = append(calls, call)
 	}
 	return calls
 }
@@ -116,8 +124,8 @@ func (o *ongoing[T]) add(item T) (finish func()) {
 func (o *ongoing[T]) all() (items []T) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	for e := o.items.Front(); e != nil; e = e.Next() {
-		items = append(items, e.Value.(T))
+	for element := o.items.Front(); element != nil; element = element.Next() {
+		items = append(items, element.Value.(T))
 	}
 	return items
 }

@@ -10,28 +10,33 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// This file tests the report about workloads that do not finish.
+
 // Of three workloads, one finishes, one hangs in an HTTP request, and one hangs in the Go client. The violation must
 // name the two workloads that hang, and the call in which each hangs.
 func TestClientsThatHangAreNamed(t *testing.T) {
 	const (
 		endlessWatch = "/v1/kv?watch=true"
+		allKeys      = ""
 		noTimeout    = 0
 	)
-	finish := func(r *Env) {
-		c := r.NewHTTPClient(noGuarantee, "reader", onlyNode, noTimeout)
+	finish := func(e *Env) {
+		c := e.NewHTTPClient(noGuarantee, "reader", onlyNode, noTimeout)
 		c.Send(http.MethodGet, "/v1/status", "")
 	}
-	hangInRequest := func(r *Env) {
-		c := r.NewHTTPClient(noGuarantee, "watcher", onlyNode, noTimeout)
+	hangInRequest := func(e *Env) {
+		c := e.NewHTTPClient(noGuarantee, "watcher", onlyNode, noTimeout)
 		c.Send(http.MethodGet, endlessWatch, "")
 	}
-	hangInGoClient := func(r *Env) {
-		c := r.NewClient(onlyNode, &Link{})
-		for range c.Watch(r.Ctx, "") {
+	hangInGoClient := func(e *Env) {
+		faultless := &Link{}
+		c := e.NewClient(onlyNode, faultless)
+		for range c.Watch(e.Ctx, allKeys) {
 			// The watch ends only when the run is aborted.
 		}
 	}
 
+	// The guarantees serve only as names for the workloads.
 	result := runWithoutFaults(t, map[string]func(*Env){
 		history.TTLs:    finish,
 		history.Watches: hangInRequest,

@@ -14,6 +14,11 @@ import (
 
 // These tests check what a run does after a violation. Their workloads report violations on purpose.
 
+const (
+	anySeed  = 1
+	onlyNode = 0
+)
+
 // runWithoutFaults runs workloads on a simulated cluster of one node, and returns the result.
 func runWithoutFaults(t *testing.T, workloads map[string]func(*Env)) (result history.Result) {
 	synctest.Test(t, func(t *testing.T) {
@@ -30,14 +35,10 @@ func runWithoutFaults(t *testing.T, workloads map[string]func(*Env)) (result his
 	return result
 }
 
-const (
-	anySeed  = 1
-	onlyNode = 0
-)
-
+// A run without progress records each node's state, so that the reader can see which node is stuck.
 func TestWaitThatTimesOutShowsTheNodes(t *testing.T) {
-	waitForever := func(r *Env) {
-		r.Await("the impossible", func() bool { return false })
+	waitForever := func(e *Env) {
+		e.Await("the impossible", func() bool { return false })
 	}
 
 	result := runWithoutFaults(t, map[string]func(*Env){history.Locks: waitForever})
@@ -50,10 +51,10 @@ func TestWaitThatTimesOutShowsTheNodes(t *testing.T) {
 
 // A cluster that is only slow keeps running, so a later wrong result is still found.
 func TestSlowRunGoesOnToFindAWrongResult(t *testing.T) {
-	workload := func(r *Env) {
-		r.Violate(verdict.Slower, history.Locks, "first")
-		r.Sleep(2 * timeAfterViolation)
-		r.Violate(verdict.WrongResult, history.Locks, "second")
+	workload := func(e *Env) {
+		e.Violate(verdict.Slower, history.Locks, "first")
+		e.Sleep(2 * timeAfterViolation)
+		e.Violate(verdict.WrongResult, history.Locks, "second")
 	}
 
 	result := runWithoutFaults(t, map[string]func(*Env){history.Locks: workload})
@@ -63,10 +64,10 @@ func TestSlowRunGoesOnToFindAWrongResult(t *testing.T) {
 
 // A lack of progress aborts the run. The abort itself could cause a later wrong result, so that result is ignored.
 func TestAbortCausesNoWrongResult(t *testing.T) {
-	workload := func(r *Env) {
-		r.Violate(verdict.NoProgress, history.Locks, "first")
-		r.Sleep(2 * timeAfterViolation)
-		r.Violate(verdict.WrongResult, history.Locks, "second")
+	workload := func(e *Env) {
+		e.Violate(verdict.NoProgress, history.Locks, "first")
+		e.Sleep(2 * timeAfterViolation)
+		e.Violate(verdict.WrongResult, history.Locks, "second")
 	}
 
 	result := runWithoutFaults(t, map[string]func(*Env){history.Locks: workload})
