@@ -7,56 +7,57 @@ import (
 	"dbdb/tests/sim/play"
 )
 
-// This file is the package's interface. It collects all claims about the typed logs in one Answer.
+// This file is the package's interface. It collects all claims about the typed logs in one Answer. Many claims link to
+// a film: the recorded run of a script on the real Raft code, which the playground's page can show.
 
 // Ask reads the logs in a text, and answers the questions about them.
 func Ask(text string) Answer {
-	p, err := parse(text)
+	parsed, err := parse(text)
 	if err != nil {
-		return Answer{Mistake: err.Error(), Notes: p.notes}
+		return Answer{Mistake: err.Error(), Notes: parsed.notes}
 	}
-	c := cluster(p.servers)
+	c := cluster(parsed.servers)
 	a := Answer{
-		Notes:   p.notes,
-		First:   p.first,
+		Notes:   parsed.notes,
+		First:   parsed.firstIndex,
 		Servers: c,
-		Term:    c.term(),
+		Term:    c.startTerm(),
 		Quorum:  c.quorum(),
 		Scripts: map[string]string{},
 	}
 	var wins []*election
 	for candidate := range c {
 		e := a.addElection(c, candidate)
-		if e.broken != nil {
-			mistake := fmt.Sprintf("the servers' code fails the check %q: %s", e.broken.Promise, e.broken.Detail)
+		if failed := e.failedCheck; failed != nil {
+			mistake := fmt.Sprintf("the servers' code fails the check %q: %s", failed.Promise, failed.Detail)
 			return Answer{Mistake: mistake}
 		}
 		if e.isWon() {
 			wins = append(wins, e)
 		}
 	}
-	a.Fates = c.fates(p.first, wins)
+	a.Fates = c.fates(parsed.firstIndex, wins)
 	a.Origin, a.History = c.origin()
 	return a
 }
 
-// addElection lets a server run for leader, and adds the claims and the scripts to the answer. If the candidate loses
-// while servers are down, it runs again with those servers restarted. addElection returns the last election.
+// addElection lets a server run for leader, and adds the claims and the scripts to the answer. If a running candidate
+// loses while servers are down, it runs again with those servers restarted. addElection returns the last election.
 func (a *Answer) addElection(c cluster, candidate int) *election {
-	restart := restartAfter
-	if c[candidate].IsDown {
-		restart = restartBefore
+	restart := restartAfterElection
+	if c[candidate].IsDown { // A crashed server can run only once it is back.
+		restart = restartBeforeElection
 	}
 	e := c.elect(candidate, restart)
-	a.Scripts[e.film] = e.script
+	a.Scripts[e.filmName] = e.script
 	outcome := e.outcome()
 	switch {
-	case e.needsRestart(): // The candidate is down, so it repairs no log now.
+	case c[candidate].IsDown: // The answer lists only the repairs of servers that can win now.
 	case e.isWon():
 		a.Repairs = append(a.Repairs, e.repair())
 	case len(c.down()) > 0:
-		e = c.elect(candidate, restartBefore)
-		a.Scripts[e.film] = e.script
+		e = c.elect(candidate, restartBeforeElection)
+		a.Scripts[e.filmName] = e.script
 		if e.isWon() {
 			outcome.Text = fmt.Sprintf("%s cannot win now, but can%s.", name(candidate), e.restartClause())
 		}
@@ -65,7 +66,8 @@ func (a *Answer) addElection(c cluster, candidate int) *election {
 	return e
 }
 
-// Serve responds to a request of the playground's page. The result is an Answer or a *play.Film, to be encoded as JSON.
+// Serve responds to a request of the playground's page, which holds either typed logs or a script. The result is an
+// Answer for logs, and a *play.Film for a script. The caller encodes it as JSON.
 func Serve(camera *play.Camera, r play.Request) any {
 	if r.IsLogs {
 		return Ask(r.Script)
@@ -73,7 +75,8 @@ func Serve(camera *play.Camera, r play.Request) any {
 	return camera.Serve(r)
 }
 
-// Answer is everything that the page shows about a text. If Mistake is set, only Notes may be set as well.
+// Answer is everything that the page shows about a text. Mistake says why a text gets no answers. If it is set, all
+// other fields but Notes are empty.
 type Answer struct {
 	Mistake   string            `json:"mistake,omitempty"`
 	Notes     []string          `json:"notes"` // how the text was read, where it left a choice
@@ -96,7 +99,7 @@ type Claim struct {
 	Reasons   []string `json:"reasons"`
 	Entries   []string `json:"entries,omitempty"` // the entries that the claim is about, each as index@term
 	Film      string   `json:"film,omitempty"`    // the name of the film that shows the claim
-	Step      int      `json:"step"`              // the step at which the film opens
+	Step      int      `json:"step"`              // the step of the film that the page shows first
 	Followers []Repair `json:"followers"`         // set only in Answer.Repairs
 }
 

@@ -29,7 +29,8 @@ func TestFigure7(t *testing.T) {
 	repairsByA := a.Repairs[0] // (a) is the first of the winners.
 	repairOfE := Repair{Name: "n6", Rejected: []int{9, 7}, Accepted: 5, Deleted: "6–7", Received: "6–10"}
 	assert.Contains(t, repairsByA.Followers, repairOfE)
-	checkFilms(t, figure7)
+
+	checkFilms(t, figure7) // Each claim must also be true of its run on the real Raft code.
 }
 
 // In Figure 8 (c), entry 2@2 is on a majority, and S5 can still overwrite it.
@@ -63,15 +64,17 @@ func TestElectionSaysWhenAWinNeedsARestart(t *testing.T) {
 	assert.Equal(t, "n3 cannot win now, but can after a restart of n1 and n5.", a.Elections[n3].Text)
 }
 
-// Entry 1@1 survives the next election. But n1 can win and cut the log of n2 to 1 1, and then n3 can win.
+// Entry 1@1 survives the next election, but is not safe: n1 can win and cut the log of n2 to 1 1, and then n3 can win.
 func TestSurvivingOneElectionIsNotEnough(t *testing.T) {
 	const (
 		oneElection  = 1
 		twoElections = 2
+		firstEntry   = "1"
 	)
+	// Brute force confirms the premise. Its model writes each log as a string of terms (see model_test.go).
 	logs := model{"113", "14", "2"}
-	require.False(t, canLose(logs, "1", oneElection))
-	require.True(t, canLose(logs, "1", twoElections))
+	require.False(t, canLose(logs, firstEntry, oneElection))
+	require.True(t, canLose(logs, firstEntry, twoElections))
 
 	a := Ask("1 1 3 / 1 4 / 2")
 
@@ -134,7 +137,7 @@ func TestLogsMayBeginAtALaterIndex(t *testing.T) {
 }
 
 func TestFilmsCanBeginAtTheHighestFirstIndex(t *testing.T) {
-	checkFilms(t, fmt.Sprintf("index: %d\nS1: 3\nS2: 3 3 4\nS3: 3 5", maxFirst))
+	checkFilms(t, fmt.Sprintf("index: %d\nS1: 3\nS2: 3 3 4\nS3: 3 5", maxFirstIndex))
 }
 
 // firstLosable returns the first claim that some entries can be overwritten.

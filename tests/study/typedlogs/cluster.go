@@ -13,8 +13,8 @@ type Server struct {
 	// The page switches to that text when the student clicks to crash or restart the server.
 	Toggled string `json:"toggled"`
 
-	line    int             // counted from 1
-	entries []compoundEntry // nil if the student has typed bare terms
+	line    int             // where the server stands in the text, counted from 1
+	entries []compoundEntry // the entries with their commands, or nil if the student has typed bare terms
 }
 
 // cluster holds the servers in their typed order. An int that stands for a server is an index into this slice.
@@ -22,9 +22,9 @@ type cluster []Server
 
 func (c cluster) quorum() int { return len(c)/2 + 1 }
 
-// term returns the term in which the servers begin an election's script. It is above every term in the logs, so that
+// startTerm returns the term in which the servers begin each election. It is above every term in the logs, so that
 // no earlier leader or vote still counts.
-func (c cluster) term() raft.Term {
+func (c cluster) startTerm() raft.Term {
 	var highest raft.Term
 	for _, s := range c {
 		highest = max(highest, s.Log.lastTerm())

@@ -17,17 +17,17 @@
 //     and the page substitutes the labels.
 //   - A caption is the text in a header before the first index, such as "Slot" in "Slot 1 2 3".
 //   - A remark is text in a row that is neither a label nor an entry, such as "(leader)" or "down".
-//   - A plain entry is a bare term. A compound entry has more: an index, a command or a letter, as in 2.5, (2, x=3) or T2.
+//   - A plain entry is a bare term. A compound entry has more: an index, a command or a letter,
+//     as in 2.5, (2, x=3) or T2.
 //   - A note tells the student how an ambiguous text was read. A mistake says why a text gets no answers.
 //
 // For the answers:
 //
 //   - A claim is one statement about the logs, with a verdict and its reasons.
-//   - A script is a scenario of package play, and a film is the record of its run. A claim links to a film that shows it.
+//   - A script is a scenario of package play, and a film is the record of its run. Most claims link to a film.
 //   - A history is a sequence of elections and replications that leads from empty logs to the typed logs.
 //   - A typed term is a term that occurs in a typed log.
-//   - A reign is one term of a history, with its leader.
-//   - A server's options are the logs that it can have at some point of a history.
+//   - A free term is a term that occurs in no typed log.
 //   - A vanished entry is an entry that some leader has appended, but that no typed log holds.
 //
 // # Files
@@ -40,11 +40,13 @@
 //
 // These files read the text:
 //
-//   - parse.go: the steps from the text to the servers.
+//   - parse.go: the passes from the text to the servers.
 //   - rows.go: the rows of the text, without their remarks.
 //   - header.go: the row of indexes.
+//   - numberlabels.go: the tables that name their servers by bare numbers.
 //   - plain.go: the label and the plain entries of a row.
 //   - compound.go: the compound entries of a row.
+//   - mask.go: the mask that hides the commands of compound entries.
 //   - pairs.go: which number of a compound entry is the term, and which is the index.
 //   - lablines.go: the lines in which the lab's test reports the nodes' logs.
 //   - notes.go: the notes about text that is ignored, or that has a second meaning.
@@ -61,11 +63,15 @@
 //
 //   - origin.go: the verdict, and its reasons.
 //   - tree.go: the logs that a server can have had earlier.
-//   - search.go: the search for a history.
-//   - history.go: that history in words.
+//   - search.go: the best-first search for a history.
+//   - leadership.go: the choices of leader and voters for the next term of a history.
+//   - possiblelogs.go: the logs that each server can have during a history.
+//   - history.go: a history in words.
 //
 // The remaining files are small helpers:
 //
-//   - set.go: sets of small numbers.
+//   - set.go: sets of servers, and sets of logs.
+//   - queue.go: the priority queue of the search.
+//   - text.go: numbers, separators and patterns in the typed text.
 //   - wording.go: the names of servers, and ranges of indexes.
 package typedlogs

@@ -10,6 +10,9 @@ import (
 
 // This file plays one candidate's election on the real Raft code. It writes a script of package play line by line, and
 // runs each line at once, because the next line depends on what has happened. The page can replay the finished script.
+//
+// A camera runs a script and records a film, which has one step for each command. In a script, # begins a comment for
+// the student, and "quietly" marks a command that is only setup.
 
 // election is a run in which one candidate times out first, and repairs all logs if it wins.
 type election struct {
@@ -17,28 +20,30 @@ type election struct {
 	candidate int
 	restart   restartTime
 
-	film      string // the name by which a claim links to this run
-	script    string
-	camera    play.Camera
-	steps     []play.Step   // the state after each command of the script
-	broken    *play.Verdict // the check that has failed, which takes a bug in the Raft code, or nil
-	decidedAt int           // the step at which the election is over, and no repair has begun
+	filmName string // the name by which a claim links to this run
+	script   string
+	camera   play.Camera
+
+	// These fields hold what the script has done so far.
+	steps       []play.Step   // the state after each command of the script
+	failedCheck *play.Verdict // nil, unless a bug in the Raft code has made a safety check fail
+	decidedAt   int           // the step at which the election is over, and no repair has begun
 }
 
 // restartTime says whether the crashed servers restart before the election, and so can vote, or after it.
 type restartTime int
 
 const (
-	restartAfter restartTime = iota
-	restartBefore
+	restartAfterElection restartTime = iota
+	restartBeforeElection
 )
 
 // elect plays the election of a candidate, and the repairs that follow if the candidate wins.
 func (c cluster) elect(candidate int, restart restartTime) *election {
-	e := &election{cluster: c, candidate: candidate, restart: restart, film: name(candidate)}
+	e := &election{cluster: c, candidate: candidate, restart: restart, filmName: name(candidate)}
 	defer e.camera.Close()
-	if e.needsRestart() {
-		e.film += "-after-restart"
+	if e.restartsFirst() {
+		e.filmName += "-after-restart"
 	}
 	e.playStart()
 	e.playVotes()
@@ -54,18 +59,18 @@ func (e *election) isWon() bool {
 	return e.steps[e.decidedAt].Servers[e.candidate].Role == "leader"
 }
 
-// needsRestart reports whether the crashed servers restart before this election.
-func (e *election) needsRestart() bool { return e.restart == restartBefore }
+// restartsFirst reports whether the crashed servers restart before this election.
+func (e *election) restartsFirst() bool { return e.restart == restartBeforeElection }
 
 // playStart creates the servers with the typed logs, and crashes the servers that are down.
 func (e *election) playStart() {
 	c := e.cluster
 	e.play("# These are your logs. The servers are followers in term %d, and know of no commit yet.\n%s",
-		c.term(), c.clusterCommand())
+		c.startTerm(), c.clusterCommand())
 	if len(c.down()) > 0 {
 		e.play("crash %s quietly", e.crashedNames())
 	}
-	if e.needsRestart() {
+	if e.restartsFirst() {
 		e.play("# A crashed server restarts with its log.\nstart %s", e.crashedNames())
 	}
 }
@@ -92,14 +97,16 @@ func (e *election) playRepairs() {
 		}
 		e.deliver("AppendEntriesReply")
 	}
-	if len(e.cluster.down()) > 0 && !e.needsRestart() {
+	if len(e.cluster.down()) > 0 && !e.restartsFirst() {
 		e.play("# A crashed server restarts with its old log, and the leader tries again.\nstart %s", e.crashedNames())
+		// The requests that went to the crashed servers time out, and a heartbeat makes the leader send again.
 		e.play("expire quietly\nheartbeat %s quietly\nsettle", leader)
 	}
 	e.play("# Every log now equals the log of %s. "+
 		"Its no-op is on a majority, which commits all entries before it too.", leader)
+	leaderLog := e.cluster[e.candidate].Log
 	for server, s := range e.cluster {
-		kept := s.Log.shared(e.cluster[e.candidate].Log)
+		kept := s.Log.commonPrefixLen(leaderLog)
 		if kept < len(s.Log) {
 			e.play("# %s has lost its old %s.", name(server), entriesAfter(s.Log, kept))
 		}
@@ -111,13 +118,14 @@ func (e *election) playRepairs() {
 func (e *election) play(format string, args ...any) {
 	e.script += fmt.Sprintf(format, args...) + "\n"
 	film := e.camera.Film(e.script)
-	e.steps, e.broken = film.Steps, film.Broken
+	e.steps, e.failedCheck = film.Steps, film.Broken
 }
 
 // deliver delivers the messages of one type that are in flight, and reports whether it has delivered any.
 func (e *election) deliver(messageType string) bool {
 	hasType := func(m play.Message) bool { return m.Label == messageType }
-	if !slices.ContainsFunc(e.lastStep().Way, hasType) {
+	inFlight := e.steps[len(e.steps)-1].Way
+	if !slices.ContainsFunc(inFlight, hasType) {
 		return false
 	}
 	before := len(e.steps)
@@ -125,14 +133,13 @@ func (e *election) deliver(messageType string) bool {
 	return len(e.steps) > before // After a failed check, a script runs no further step.
 }
 
-func (e *election) lastStep() play.Step { return e.steps[len(e.steps)-1] }
-
 // crashedNames returns the servers that are down as the arguments of a command, as in "n1 n4".
 func (e *election) crashedNames() string { return strings.Join(names(e.cluster.down()), " ") }
 
 // clusterCommand returns the command that creates the servers, as in "cluster 3 bare-logs term=3 n1=(1,2) n2=(1)".
+// With bare-logs, the logs hold exactly the given entries, so the film uses the student's indexes.
 func (c cluster) clusterCommand() string {
-	command := fmt.Sprintf("cluster %d bare-logs term=%d", len(c), c.term())
+	command := fmt.Sprintf("cluster %d bare-logs term=%d", len(c), c.startTerm())
 	for server, s := range c {
 		var terms []string
 		for _, term := range s.Log {

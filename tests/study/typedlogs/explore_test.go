@@ -9,23 +9,25 @@ import (
 )
 
 // This file answers the student's questions by brute force, for small clusters. It plays the model of model_test.go
-// forwards, with every leader and every outcome of replication. The exhaustive tests compare the real answers with these.
+// forwards, with every leader and every outcome of replication. The exhaustive tests compare its results with the
+// answers of Ask.
 
 var thoroughFlag = flag.Bool("thorough", false, "whether the exhaustive searches also cover sizes that take minutes")
 
-// In a model, the terms after the typed terms are letters.
+// A model writes each entry as one character, its term. The terms that a student can type are digits, and all later
+// terms are letters.
 const (
 	firstLaterTerm = 'a'
-	newestTerm     = "z" // above every term in a key
+	newestTerm     = "z" // Each further term is played as z, and model.key then renames it, so z is always new.
 )
 
-// reachable returns all clusters that can occur, with logs of at most z.entries+z.spare entries. After the typed terms,
-// it plays further terms until a term yields no new cluster.
-func reachable(z size) keySet {
-	maxLength := z.entries + z.spare
-	emptyLogs := make(model, z.servers)
+// reachable returns all clusters that can occur, within the bounds. It plays the terms that a student can
+// type, and then further terms until a term yields no new cluster. Any term may also pass without a leader.
+func reachable(bounds clusterBounds) keySet {
+	maxLength := bounds.maxLength()
+	emptyLogs := make(model, bounds.servers)
 	found := keySet{emptyLogs.key(): true}
-	for term := 1; term <= z.terms; term++ {
+	for term := 1; term <= bounds.terms; term++ {
 		found.playTerm(found.keys(), fmt.Sprint(term), maxLength)
 	}
 	fresh := found.keys()
@@ -68,7 +70,7 @@ func canLose(start model, prefix string, elections int) bool {
 				if !strings.HasPrefix(candidate, prefix) {
 					return true
 				}
-				if isLastRound {
+				if isLastRound { // No election follows, so the outcomes of this term do not matter.
 					continue
 				}
 				for _, after := range m.afterReplication(candidate + term) {
@@ -81,7 +83,7 @@ func canLose(start model, prefix string, elections int) bool {
 	return false
 }
 
-// keySet holds clusters by their keys.
+// keySet is a set of clusters, each stored as its model.key.
 type keySet map[string]bool
 
 func (found keySet) keys() []string { return slices.Collect(maps.Keys(found)) }
@@ -110,7 +112,8 @@ func (m model) afterTerm(term string, maxLength int) []model {
 			continue
 		}
 		followers := slices.Delete(slices.Clone(m), leader, leader+1)
-		for appended := range maxLength - len(log) + 1 {
+		maxAppended := maxLength - len(log)
+		for appended := 0; appended <= maxAppended; appended++ {
 			leaderLog := log + strings.Repeat(term, appended)
 			for _, after := range followers.afterReplication(leaderLog) {
 				all = append(all, append(after, leaderLog))
@@ -124,7 +127,7 @@ func (m model) afterTerm(term string, maxLength int) []model {
 // matters, so key renames them to a, b, c and so on. There are then only finitely many keys, and every search ends.
 func (m model) key() string {
 	text := []byte(m.sortedText())
-	var later []byte
+	var later []byte // the distinct letters
 	for _, term := range text {
 		if term >= firstLaterTerm && !slices.Contains(later, term) {
 			later = append(later, term)
@@ -141,4 +144,5 @@ func (m model) key() string {
 
 func (m model) sortedText() string { return strings.Join(slices.Sorted(slices.Values(m)), "/") }
 
+// modelOf turns a key back into a cluster.
 func modelOf(key string) model { return strings.Split(key, "/") }

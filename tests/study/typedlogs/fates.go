@@ -13,30 +13,45 @@ import (
 func (c cluster) fates(firstIndex int, wins []*election) []Claim {
 	var claims []Claim
 	safe := c.safePrefix()
-	if len(safe) >= firstIndex {
+	if len(safe) >= firstIndex { // The student has not typed the entries before firstIndex.
 		claims = append(claims, c.safeClaim(safe, firstIndex, simplest(wins)))
 	}
 	for server, s := range c {
-		first := s.Log.shared(safe) + 1
-		for last := first; last <= len(s.Log); last++ {
-			holders := c.holders(s.Log[:last])
-			nextHasSameHolders := last < len(s.Log) && slices.Equal(holders, c.holders(s.Log[:last+1]))
-			if nextHasSameHolders {
-				continue
+		for _, run := range c.runsAfter(s.Log, s.Log.commonPrefixLen(safe)) {
+			firstHolder := c.holders(run.log)[0]
+			if server == firstHolder { // All holders have this run, but its claim must appear only once.
+				claims = append(claims, c.riskClaim(run.log, run.first, wins))
 			}
-			if server == holders[0] { // Only the first holder adds the claim, so that it appears once.
-				claims = append(claims, c.riskClaim(s.Log[:last], first, wins))
-			}
-			first = last + 1
 		}
 	}
 	return claims
 }
 
-// safeClaim explains why the entries of the safe prefix, from the index first on, are never lost.
+// entryRun stands for the entries of a log from the index first to the log's end.
+type entryRun struct {
+	log   Log
+	first int
+}
+
+// runsAfter splits the entries of a log after an index into runs. The same servers hold all entries of a run.
+func (c cluster) runsAfter(log Log, index int) []entryRun {
+	var runs []entryRun
+	first := index + 1
+	for last := first; last <= len(log); last++ {
+		endsRun := last == len(log) || !slices.Equal(c.holders(log[:last]), c.holders(log[:last+1]))
+		if endsRun {
+			runs = append(runs, entryRun{log: log[:last], first: first})
+			first = last + 1
+		}
+	}
+	return runs
+}
+
+// safeClaim explains why the entries of the safe prefix, from the index first on, are never lost. The claim links to
+// the film of the example, although any winner would do.
 func (c cluster) safeClaim(prefix Log, first int, example *election) Claim {
 	claim := claimAboutEntries(prefix, first, verdictSafe, "can never be lost")
-	claim.Film = example.film
+	claim.Film = example.filmName
 	holders := c.holders(prefix)
 	if len(holders) == len(c) {
 		claim.Reasons = []string{"All logs agree up to there, so no later leader has anything else to put there."}
@@ -81,19 +96,20 @@ func (c cluster) riskClaim(log Log, first int, wins []*election) Claim {
 		name(eraser.candidate), eraser.restartClause(), listNames(c.holders(log)))
 
 	claim := claimAboutEntries(log, first, verdictLosable, fate)
-	claim.Film = eraser.film
+	claim.Film = eraser.filmName
 	claim.Reasons = []string{lossReason, commitReason}
 	return claim
 }
 
 // canStillCommit reports whether the last entry of a log can be committed, which takes a leader that has the entry.
-// keepers holds the next elections that such a server wins.
+// keepers holds the played elections that a server with the entry has won.
 func (c cluster) canStillCommit(log Log, keepers []*election) (canCommit bool, reason string) {
 	if len(keepers) > 0 {
 		keeper := simplest(keepers)
 		return true, fmt.Sprintf("If instead a server with a copy wins, as %s can%s, it keeps that copy, "+
 			"and commits it with an entry of its own term.", name(keeper.candidate), keeper.restartClause())
 	}
+	// No holder wins the next election. A holder can still win later, unless its log is behind the floor.
 	floor := c.electionFloor()
 	for _, holder := range c.holders(log) {
 		if !c[holder].Log.isBehind(floor) {
@@ -107,9 +123,10 @@ func (c cluster) canStillCommit(log Log, keepers []*election) (canCommit bool, r
 }
 
 // simplest picks the election to show as an example. It prefers an election for which no server has to restart.
+// elections must not be empty.
 func simplest(elections []*election) *election {
 	for _, e := range elections {
-		if !e.needsRestart() {
+		if !e.restartsFirst() {
 			return e
 		}
 	}

@@ -22,9 +22,10 @@ var filmsFlag = flag.Int("films", 60, "the number of random clusters whose films
 
 func TestFilmsShowTheirClaims(t *testing.T) {
 	// The short logs are repeated, so that servers often share entries.
-	longLogs := size{entries: 5, terms: 6}.logs()
-	shortLogs := size{entries: 2, terms: 2}.logs()
-	logs := slices.Concat(longLogs, slices.Repeat(shortLogs, 20))
+	const shortLogCopies = 20
+	longLogs := clusterBounds{entries: 5, terms: 6}.logs()
+	shortLogs := clusterBounds{entries: 2, terms: 2}.logs()
+	logs := slices.Concat(longLogs, slices.Repeat(shortLogs, shortLogCopies))
 	for seed := range *filmsFlag {
 		r := rand.New(rand.NewPCG(uint64(seed), 0))
 		checkFilms(t, randomText(r, logs))
@@ -43,7 +44,8 @@ func randomText(r *rand.Rand, logs []string) string {
 		}
 		extended := append(slices.Clone(rows), row)
 		_, err := parse(lines(extended...))
-		if err == nil || len(extended) < minServers { // The parser rejects any text with too few servers.
+		isTooShortToParse := len(extended) < minServers
+		if err == nil || isTooShortToParse {
 			rows = extended
 		}
 	}
@@ -54,14 +56,14 @@ func randomText(r *rand.Rand, logs []string) string {
 func checkFilms(t *testing.T, text string) {
 	a := Ask(text)
 	require.Empty(t, a.Mistake, text)
-	c := filmCheck{t: t, text: text, answer: a, films: map[string][]play.Step{}}
+	f := filmCheck{t: t, text: text, answer: a, films: map[string][]play.Step{}}
 	for film, script := range a.Scripts {
-		c.films[film] = c.playScript(script)
+		f.films[film] = f.playScript(script)
 	}
-	c.checkElections()
-	c.checkFates()
+	f.checkElections()
+	f.checkFates()
 	for _, claim := range a.Repairs {
-		c.checkRepair(claim)
+		f.checkRepair(claim)
 	}
 }
 
@@ -74,73 +76,80 @@ type filmCheck struct {
 }
 
 // playScript checks that a script begins with the student's logs, and runs without a failed check or a refused command.
-func (c filmCheck) playScript(script string) []play.Step {
+func (f filmCheck) playScript(script string) []play.Step {
 	var camera play.Camera
 	defer camera.Close()
 	film := camera.Film(script)
-	require.Nil(c.t, film.Broken, script)
+	require.Nil(f.t, film.Broken, script)
 	for _, step := range film.Steps {
-		require.Empty(c.t, step.Answer, "%s in\n%s", step.Command, script)
+		refusal := step.Answer
+		require.Empty(f.t, refusal, "%s in\n%s", step.Command, script)
 	}
 	start := film.Steps[0]
-	for server, s := range c.answer.Servers {
-		require.Equal(c.t, s.Log, Log(start.Servers[server].Disk.Log), "the film must use the student's indexes")
+	for server, s := range f.answer.Servers {
+		require.Equal(f.t, s.Log, Log(start.Servers[server].Disk.Log), "the film must use the student's indexes")
 	}
 	return film.Steps
 }
 
-func (c filmCheck) lastStep(claim Claim) play.Step {
-	steps := c.films[claim.Film]
+func (f filmCheck) lastStep(claim Claim) play.Step {
+	steps := f.films[claim.Film]
 	return steps[len(steps)-1]
 }
 
+// copiesAtEnd returns how many servers have an entry at the end of a claim's film.
+func (f filmCheck) copiesAtEnd(claim Claim, entry string) int {
+	return countCopies(f.lastStep(claim))[entry]
+}
+
 // checkElections checks that a server is said to win exactly if it is up, and leads at the end of its film.
-func (c filmCheck) checkElections() {
-	for server, claim := range c.answer.Elections {
-		leads := c.lastStep(claim).Servers[server].Role == "leader"
-		wins := leads && !c.answer.Servers[server].IsDown
-		assert.Equal(c.t, wins, claim.Verdict == verdictWins, "%s\n%s", claim.Text, c.text)
+func (f filmCheck) checkElections() {
+	for server, claim := range f.answer.Elections {
+		leads := f.lastStep(claim).Servers[server].Role == "leader"
+		wins := leads && !f.answer.Servers[server].IsDown
+		assert.Equal(f.t, wins, claim.Verdict == verdictWins, "%s\n%s", claim.Text, f.text)
 	}
 }
 
 // checkFates checks that each typed entry has exactly one claim. At the end of that claim's film, a safe entry must be
 // on all servers, and a losable entry on none.
-func (c filmCheck) checkFates() {
-	a := c.answer
-	start := c.films[a.Elections[0].Film][0] // All films begin with the same logs.
-	unjudged := countCopies(start)
+func (f filmCheck) checkFates() {
+	a := f.answer
+	start := f.films[a.Elections[0].Film][0] // All films begin with the same logs.
+	unjudged := countCopies(start)           // Only the keys matter: they are all entries of all logs.
 	for k, term := range a.Servers[0].Log[:a.First-1] {
 		delete(unjudged, fmt.Sprintf("%d@%d", k+1, term)) // The student has not typed this entry.
 	}
 	for _, claim := range a.Fates {
 		for _, entry := range claim.Entries {
-			require.Contains(c.t, unjudged, entry, c.text)
+			require.Contains(f.t, unjudged, entry, f.text)
 			delete(unjudged, entry)
-			switch claim.Verdict {
+			switch claim.Verdict { // An undecided claim has no film.
 			case verdictSafe:
-				assert.Equal(c.t, len(a.Servers), countCopies(c.lastStep(claim))[entry], "%s\n%s", claim.Text, c.text)
+				assert.Equal(f.t, len(a.Servers), f.copiesAtEnd(claim, entry), "%s\n%s", claim.Text, f.text)
 			case verdictLosable:
-				assert.Zero(c.t, countCopies(c.lastStep(claim))[entry], "%s\n%s", claim.Text, c.text)
+				assert.Zero(f.t, f.copiesAtEnd(claim, entry), "%s\n%s", claim.Text, f.text)
 			}
 		}
 	}
-	assert.Empty(c.t, unjudged, c.text)
+	assert.Empty(f.t, unjudged, f.text)
 }
 
 // checkRepair checks that each follower deletes and receives what the claim says, and that all servers end with the
 // same log, all of it committed.
-func (c filmCheck) checkRepair(claim Claim) {
+func (f filmCheck) checkRepair(claim Claim) {
 	for _, follower := range claim.Followers {
-		deleted, appended := logChanges(c.films[claim.Film], follower.Name)
+		deleted, appended := logChanges(f.films[claim.Film], follower.Name)
 		firstAppended := appended[0]
-		assert.Equal(c.t, deleted, follower.Deleted, c.text)
-		assert.Equal(c.t, firstAppended-1, follower.Accepted, "a probe has one entry\n%s", c.text)
-		assert.Equal(c.t, span(firstAppended, slices.Max(appended)), follower.Received, c.text)
+		assert.Equal(f.t, deleted, follower.Deleted, f.text)
+		// The first accepted request carries one entry, which directly follows that request's prevLogIndex.
+		assert.Equal(f.t, firstAppended-1, follower.Accepted, "a probe has one entry\n%s", f.text)
+		assert.Equal(f.t, span(firstAppended, slices.Max(appended)), follower.Received, f.text)
 	}
-	servers := c.lastStep(claim).Servers
+	servers := f.lastStep(claim).Servers
 	for _, s := range servers {
-		assert.Equal(c.t, servers[0].Log, s.Log, c.text)
-		assert.EqualValues(c.t, len(s.Log), s.Commit, c.text)
+		assert.Equal(f.t, servers[0].Log, s.Log, f.text)
+		assert.EqualValues(f.t, len(s.Log), s.Commit, f.text)
 	}
 }
 

@@ -45,7 +45,7 @@ func TestRowOfIndexesIsNoServer(t *testing.T) {
 	}
 	captions := []string{
 		"Server", "Node", "Slot", "Entry", "Log", "Indices", "", "#", "**Index**", `Server \ Index`,
-		"Eintrag", // The parser does not know this word, so only the line below it marks the header.
+		"Eintrag", // The parser does not know this German word, so only the line below it marks the header.
 	}
 	for _, caption := range captions {
 		texts = append(texts, lines(
@@ -88,8 +88,9 @@ func TestLogThatCountsUpStaysAServer(t *testing.T) {
 const (
 	serverNote = "Line 1 is read as the log of a server. If it is a row of indexes"
 	headerNote = "Line 1 is read as a row of indexes. If it is the log of a server"
-	termNote   = "read as a term. If it names the server"
-	nameNote   = "read as the name of a server. If it is a term"
+	// The remaining notes are about the first number of each row.
+	termNote = "read as a term. If it names the server"
+	nameNote = "read as the name of a server. If it is a term"
 )
 
 func TestAmbiguousRowGetsANote(t *testing.T) {
@@ -117,12 +118,14 @@ func TestAmbiguousRowGetsANote(t *testing.T) {
 
 // If the parser takes a header for a log, that log may break a rule. The note then explains the puzzling mistake.
 func TestMistakeKeepsTheNoteAboutTheHeader(t *testing.T) {
+	// The parser does not know the German caption "Eintrag", and so reads 1 2 3 as a log.
 	a := Ask("Eintrag 1 2 3\nS1 1 1 2\nS2 1")
 
 	assert.Contains(t, a.Mistake, "Election Safety")
 	assert.Contains(t, strings.Join(a.Notes, " "), serverNote)
 }
 
+// In each table, the first column holds the numbers of the servers, which must not be read as terms.
 func TestNumberUnderTheCaptionNamesAServer(t *testing.T) {
 	texts := []string{
 		"Server 1 2\n1 1 1\n2 2\n3",

@@ -34,15 +34,15 @@ func mustRead(t *testing.T, text string) reading {
 	require.NoError(t, err, text)
 	var logs []string
 	for _, s := range p.servers {
-		terms := strings.Trim(fmt.Sprint(s.Log[p.first-1:]), "[]")
+		terms := strings.Trim(fmt.Sprint(s.Log[p.firstIndex-1:]), "[]")
 		if terms == "" {
 			terms = "-"
 		}
 		logs = append(logs, terms)
 	}
 	r := reading{logs: strings.Join(logs, " / "), notes: strings.Join(p.notes, " ")}
-	if p.first != 1 {
-		r.logs = fmt.Sprintf("from %d: %s", p.first, r.logs)
+	if p.firstIndex != 1 {
+		r.logs = fmt.Sprintf("from %d: %s", p.firstIndex, r.logs)
 	}
 	return r
 }

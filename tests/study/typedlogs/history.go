@@ -9,9 +9,9 @@ import (
 	"dbdb/raft"
 )
 
-// This file tells in words the history that search.go has found. The search yields a chain of reigns, one for each
-// term. A reign names its leader, but gives each follower a set of possible logs, the follower's options. So this file
-// first picks one option for each server and term, and then describes how the logs change.
+// This file tells in words the history that search.go has found. That history names the leader of each term, but gives
+// each follower a set of possible logs (see possiblelogs.go). So this file first picks one log for each server and
+// term, and then describes how the logs change.
 
 // Event says what happens in one term of a history.
 type Event struct {
@@ -19,46 +19,49 @@ type Event struct {
 	Text string    `json:"text"`
 }
 
-// history returns an event for each term that changes a log, oldest first. It walks backwards from the last reign,
+// events returns an event for each term of a complete history that changes a log, oldest first. It walks backwards,
 // because only the logs at the end are known: they are the typed logs.
-func (c cluster) history(t tree, last *reign) []Event {
+func (c cluster) events(complete *history, tree *logTree) []Event {
 	var events []Event
-	current := slices.Clone(t.goals) // the number of each server's log at the end of the reign r
-	for r := last; r.previous != nil; r = r.previous {
+	logs := slices.Clone(tree.typedLogs) // the log of each server at the end of h
+	for h := complete; h.earlier != nil; h = h.earlier {
 		var before, after []Log
-		for server, log := range current {
-			earlier := t.earlierLog(log, r.optionsAtElection(server))
-			before = append(before, t.logs[earlier])
-			after = append(after, t.logs[log])
-			current[server] = earlier
+		for server, logAtEnd := range logs {
+			possible := h.earlier.state.logs.atElection(server, h.last)
+			logAtStart := pickLogAtStart(possible, logAtEnd, tree)
+			before = append(before, tree.milestone(logAtStart))
+			after = append(after, tree.milestone(logAtEnd))
+			logs[server] = logAtStart
 		}
 		if !slices.EqualFunc(before, after, slices.Equal) {
-			events = append(events, Event{Term: r.term, Text: c.narrate(r.leader, before, after)})
+			events = append(events, Event{Term: h.last.term, Text: c.narrate(h.last.leader, before, after)})
 		}
 	}
 	slices.Reverse(events)
 	return events
 }
 
-// earlierLog picks the option with which a server began a term, given the log with which it ended that term.
-// It prefers the longest prefix of that log, so that the server receives its entries as early as possible.
-func (t tree) earlierLog(log int, options set) int {
-	prefixes := options & t.prefixes[log]
-	if prefixes != 0 {
-		return prefixes.highest()
+// pickLogAtStart picks, among the logs with which a server can have begun a term, a log that can turn into logAtEnd.
+// It prefers the longest prefix of logAtEnd, so that the server receives its entries as early as possible.
+func pickLogAtStart(possible logSet, logAtEnd logID, tree *logTree) logID {
+	prefixes := possible.intersect(tree.prefixes(logAtEnd))
+	if !prefixes.isEmpty() {
+		return prefixes.highest() // A longer prefix is more up-to-date, and so has a higher ID.
 	}
-	// No option is a prefix, so the leader has replaced entries. An option that already had the log would have stayed.
-	var replaceable set
-	for option := range options.all() {
-		if !t.alreadyHas[option].has(log) {
-			replaceable |= only(option)
+	// No possible log is a prefix, so the leader has replaced entries. The server cannot have begun with logAtEnd and
+	// further entries, because a follower deletes nothing when it receives entries that it already has.
+	var conflicting logSet
+	for log := range possible.all() {
+		if !tree.certainPrefixes(log).has(logAtEnd) {
+			conflicting.add(log)
 		}
 	}
-	return replaceable.highest()
+	return conflicting.highest()
 }
 
 // narrate describes a term, given each server's log before and after it. Followers that change alike share a sentence.
 func (c cluster) narrate(leader int, before, after []Log) string {
+	// The search records only some votes, so the sentence names every server whose log allows a vote for the leader.
 	voters := c.where(func(server int) bool { return !before[leader].isBehind(before[server]) })
 	appended := cmp.Or(describeChange(before[leader], after[leader]), "nothing")
 	election := fmt.Sprintf("%s wins with the votes of %s, and appends %s.", name(leader), listNames(voters), appended)
@@ -87,7 +90,7 @@ func (c cluster) narrate(leader int, before, after []Log) string {
 
 // describeChange returns words such as "entries 2–3, replacing the old entry 2", or "" if the log stays the same.
 func describeChange(before, after Log) string {
-	kept := before.shared(after)
+	kept := before.commonPrefixLen(after)
 	change := ""
 	if kept < len(after) {
 		change = entriesAfter(after, kept)

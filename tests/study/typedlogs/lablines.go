@@ -10,7 +10,8 @@ import (
 	"dbdb/raft"
 )
 
-// This file reads the lines in which the lab's test reports what each node has saved, such as:
+// This file reads the lines in which the test of the lab, where students write their own Raft, reports what each node
+// has saved. An example is:
 //
 //	node1: term 8, votedFor "node3", log [snapshot:63@5 64@5..66@5 67@8], members [node1 node2]; is down
 //
@@ -22,8 +23,11 @@ import (
 var (
 	// labLine captures a node's name, and the text between the brackets of its log.
 	labLine = regexp.MustCompile(`(\w+): term \d+, votedFor ".*", log \[(.*?)\]`)
-	// labRange matches "snapshot:63@5", "64@5..66@5" and "67@8".
-	labRange = regexp.MustCompile(`^(?:snapshot:)?\d+@\d+$|^\d+@\d+\.\.\d+@\d+$`)
+	// labWord matches one word of a log.
+	labWord = regexp.MustCompile(anyOf(
+		`^(?:snapshot:)?\d+@\d+$`, // snapshot:63@5, or 67@8
+		`^\d+@\d+\.\.\d+@\d+$`,    // 64@5..66@5
+	))
 )
 
 // hiddenTerm stands for the term of an entry that a snapshot has replaced. A snapshot keeps only its last term.
@@ -47,7 +51,7 @@ func (p *parser) readLabLines() error {
 			Label:   node,
 			Log:     log,
 			IsDown:  downRemark.MatchString(line),
-			Toggled: p.toggleDown(lineNumber),
+			Toggled: p.textWithDownToggled(lineNumber),
 			line:    lineNumber,
 		})
 	}
@@ -62,37 +66,52 @@ func (p *parser) readLabLines() error {
 
 // parseLabLog reads the text between the brackets of a log. The result begins at index 1, even after a snapshot.
 func parseLabLog(text string) (Log, error) {
-	const maxIndex = maxFirst + maxEntries - 1
 	log := Log{}
 	for _, word := range strings.Fields(text) {
-		if !labRange.MatchString(word) {
-			return nil, fmt.Errorf("%.20q is no entry. The lab writes an entry as index@term", word)
-		}
-		numbers := numbersIn(word) // A single entry has two numbers, and is both the first and the last of its range.
-		first, term := numbers[0], numbers[1]
-		last, lastTerm := numbers[len(numbers)-2], numbers[len(numbers)-1]
-		if last > maxIndex {
-			return nil, fmt.Errorf("this log is too long: there is room only up to index %d", maxIndex)
-		}
-		if term < 1 || term > maxTerm || lastTerm != term {
-			return nil, fmt.Errorf("%.20q must have one term, from 1 to %d", word, maxTerm)
+		entries, err := parseLabWord(word)
+		if err != nil {
+			return nil, err
 		}
 		isLeadingSnapshot := strings.HasPrefix(word, "snapshot:") && len(log) == 0
-		if isLeadingSnapshot && first > 0 {
-			log = slices.Repeat(Log{hiddenTerm}, first-1)
+		if isLeadingSnapshot && entries.first > 0 { // Index 0 is rejected below.
+			log = slices.Repeat(Log{hiddenTerm}, entries.first-1)
 		}
-		if first != len(log)+1 || last < first {
+		if entries.first != len(log)+1 || entries.last < entries.first {
 			return nil, fmt.Errorf("%.20q follows index %d, but the indexes of a log count up by one", word, len(log))
 		}
-		for len(log) < last {
-			log = append(log, raft.Term(term))
+		for len(log) < entries.last {
+			log = append(log, entries.term)
 		}
 	}
 	return log, nil
 }
 
-// hidden returns how many of the log's first terms are hidden.
-func (l Log) hidden() (count int) {
+// labEntries stands for the entries from index first to index last, which all have one term.
+type labEntries struct {
+	first, last int
+	term        raft.Term
+}
+
+// parseLabWord reads a word such as "64@5..66@5". A single entry is both the first and the last of its range.
+func parseLabWord(word string) (labEntries, error) {
+	const maxIndex = maxFirstIndex + maxEntries - 1
+	if !labWord.MatchString(word) {
+		return labEntries{}, fmt.Errorf("%.20q is no entry. The lab writes an entry as index@term", word)
+	}
+	numbers := numbersIn(word)
+	first, firstTerm := numbers[0], numbers[1]
+	last, lastTerm := numbers[len(numbers)-2], numbers[len(numbers)-1]
+	if last > maxIndex {
+		return labEntries{}, fmt.Errorf("this log is too long: there is room only up to index %d", maxIndex)
+	}
+	if firstTerm < 1 || firstTerm > maxTerm || lastTerm != firstTerm {
+		return labEntries{}, fmt.Errorf("%.20q must have one term, from 1 to %d", word, maxTerm)
+	}
+	return labEntries{first: first, last: last, term: raft.Term(firstTerm)}, nil
+}
+
+// hiddenCount returns how many of the log's first terms are hidden.
+func (l Log) hiddenCount() (count int) {
 	for count < len(l) && l[count] == hiddenTerm {
 		count++
 	}
@@ -103,14 +122,17 @@ func (l Log) hidden() (count int) {
 // Matching, both logs are identical up to that entry.
 func (p *parser) revealHiddenTerms() {
 	// The logs that hide the least come first, so that a log can pass on the terms that it has just received.
-	// The clone shares its logs with p.servers.
+	// The clone shares its logs with p.servers, so the copies below change those logs too.
 	servers := slices.Clone(p.servers)
-	slices.SortFunc(servers, func(a, b Server) int { return cmp.Compare(a.Log.hidden(), b.Log.hidden()) })
+	slices.SortFunc(servers, func(a, b Server) int { return cmp.Compare(a.Log.hiddenCount(), b.Log.hiddenCount()) })
 	for k, s := range servers {
 		for _, source := range servers[:k] {
-			hidden := s.Log.hidden()
+			hidden := s.Log.hiddenCount()
+			if hidden == 0 {
+				break
+			}
 			// The snapshot's last entry is the first entry that is not hidden.
-			hasLastEntry := hidden > 0 && hidden < len(source.Log) && source.Log[hidden] == s.Log[hidden]
+			hasLastEntry := hidden < len(source.Log) && source.Log[hidden] == s.Log[hidden]
 			if hasLastEntry {
 				copy(s.Log[:hidden], source.Log)
 			}
@@ -118,35 +140,36 @@ func (p *parser) revealHiddenTerms() {
 	}
 }
 
-// skipSharedEntries lets the logs begin at a later index, if the earlier terms are hidden or if the logs would not
-// fit. All logs must have the same entry at that index, so that the skipped entries change no answer.
+// skipSharedEntries lets the logs begin at a later index, if the earlier terms are hidden or if the logs would
+// exceed maxEntries. All logs must have the same entry at that index, so that the skipped entries change no answer.
 func (p *parser) skipSharedEntries() error {
 	shared := len(p.servers[0].Log)
 	for _, s := range p.servers {
-		shared = min(shared, s.Log.shared(p.servers[0].Log))
+		shared = min(shared, s.Log.commonPrefixLen(p.servers[0].Log))
 	}
-	latestFirst := max(shared, 1)
-	p.first = 1
+	latestStart := max(shared, 1) // the last shared entry, or index 1 if the logs share nothing
+	p.firstIndex = 1
 	for _, s := range p.servers {
-		firstVisible := s.Log.hidden() + 1
-		if firstVisible > latestFirst {
-			err := fmt.Errorf("the snapshot hides the terms before index %d, and another log may differ there", firstVisible)
+		firstVisible := s.Log.hiddenCount() + 1
+		if firstVisible > latestStart {
+			err := fmt.Errorf("the snapshot hides the terms before index %d, and another log may differ there",
+				firstVisible)
 			return atLine(s.line, err)
 		}
 		firstToFit := len(s.Log) - maxEntries + 1
-		if firstToFit > latestFirst {
+		if firstToFit > latestStart {
 			room := maxEntries - min(shared, 1) // The last shared entry, if there is one, takes up room too.
-			err := fmt.Errorf("this log has %d entries beyond those that all logs share, but there is room for only %d. "+
-				"Shorten it by hand", len(s.Log)-shared, room)
+			err := fmt.Errorf("this log has %d entries beyond those that all logs share, "+
+				"but there is room for only %d. Shorten it by hand", len(s.Log)-shared, room)
 			return atLine(s.line, err)
 		}
-		p.first = max(p.first, firstVisible, firstToFit)
+		p.firstIndex = max(p.firstIndex, firstVisible, firstToFit)
 	}
-	if p.first > maxFirst {
-		return fmt.Errorf("the snapshots end after index %d, which is the highest first index", maxFirst)
+	if p.firstIndex > maxFirstIndex {
+		return fmt.Errorf("the snapshots end after index %d, which is the highest first index", maxFirstIndex)
 	}
 	for k, s := range p.servers {
-		p.servers[k].Log = s.Log[p.first-1:]
+		p.servers[k].Log = s.Log[p.firstIndex-1:]
 	}
 	return nil
 }

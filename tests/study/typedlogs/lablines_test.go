@@ -9,7 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// This file tests how the pasted output of a failed lab test is read. The lab writes an entry as index@term.
+// This file tests how the pasted output of a failed lab test is read. The lab writes an entry as index@term, and a
+// range of entries as 2@2..4@2. The expected logs hold only terms: "from 63: 5 5 / 5" means two logs that
+// begin at index 63.
 
 // labOutput returns what the lab prints about nodes that have saved the given logs.
 func labOutput(logs ...string) string {
@@ -51,6 +53,7 @@ func TestClickCrashesAndRestartsANodeOfTheLab(t *testing.T) {
 	assert.False(t, restarted.Servers[node2].IsDown)
 }
 
+// The logs must begin after index 1 if a snapshot hides the earlier terms, or if a log would exceed maxEntries.
 func TestLabLogsBeginLaterIfTheyMust(t *testing.T) {
 	tests := []struct{ name, text, wantLogs string }{
 		{
@@ -89,9 +92,10 @@ func TestLabLogsThatCannotBeReadSayWhy(t *testing.T) {
 			wantMistake: "the snapshot hides the terms before index 63",
 		},
 		{
-			name:        "the logs differ in too many entries",
-			text:        labOutput("1@1 2@2..21@2", "1@1"),
-			wantMistake: "line 2: this log has 20 entries beyond those that all logs share, but there is room for only 19",
+			name: "the logs differ in too many entries",
+			text: labOutput("1@1 2@2..21@2", "1@1"),
+			wantMistake: "line 2: this log has 20 entries beyond those that all logs share, " +
+				"but there is room for only 19",
 		},
 		{
 			name:        "the snapshots end too late",

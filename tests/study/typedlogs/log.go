@@ -20,8 +20,7 @@ func (l Log) lastTerm() raft.Term {
 	return l[len(l)-1]
 }
 
-// shared returns the length of the common prefix of two logs.
-func (l Log) shared(other Log) int {
+func (l Log) commonPrefixLen(other Log) int {
 	length := 0
 	for length < min(len(l), len(other)) && l[length] == other[length] {
 		length++
@@ -29,7 +28,7 @@ func (l Log) shared(other Log) int {
 	return length
 }
 
-func (l Log) hasPrefix(prefix Log) bool { return l.shared(prefix) == len(prefix) }
+func (l Log) hasPrefix(prefix Log) bool { return l.commonPrefixLen(prefix) == len(prefix) }
 
 // compare orders logs from the least up-to-date to the most: by their last terms, and then by their lengths (§5.4.1).
 func (l Log) compare(other Log) int {

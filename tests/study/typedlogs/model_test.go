@@ -52,8 +52,9 @@ func lastTermOf(log string) byte {
 // A prefix that a server already has changes nothing. Any other prefix becomes the server's whole log.
 func (m model) afterReplication(leader string) []model {
 	if len(m) == 0 {
-		return []model{nil}
+		return []model{nil} // The only outcome is the empty cluster.
 	}
+	// Combine each outcome for the first server with each outcome for the others.
 	first, others := m[0], m[1:]
 	outcomes := []string{first}
 	for length := 1; length <= len(leader); length++ {
@@ -70,24 +71,29 @@ func (m model) afterReplication(leader string) []model {
 	return all
 }
 
-// size describes the clusters that an exhaustive test covers.
-type size struct {
+// clusterBounds describes the clusters that an exhaustive test covers.
+type clusterBounds struct {
 	servers int
 	entries int // the greatest length of a log
 	terms   int // the highest term
-	spare   int // how many further entries a log may have while the model is played
+	// extraEntries is how much longer a log may grow while the model is played. Later leaders can cut it again.
+	extraEntries int
 }
 
-func (z size) String() string {
-	return fmt.Sprintf("servers=%d,entries=%d,terms=%d,spare=%d", z.servers, z.entries, z.terms, z.spare)
+func (b clusterBounds) String() string {
+	return fmt.Sprintf("servers=%d,entries=%d,terms=%d,extraEntries=%d",
+		b.servers, b.entries, b.terms, b.extraEntries)
 }
 
-// logs returns all logs of this size whose terms do not fall.
-func (z size) logs() []string {
+// maxLength returns the greatest length of a log while the model is played.
+func (b clusterBounds) maxLength() int { return b.entries + b.extraEntries }
+
+// logs returns all logs within the bounds whose terms do not fall.
+func (b clusterBounds) logs() []string {
 	logs := []string{""}
-	for term := 1; term <= z.terms; term++ {
+	for term := 1; term <= b.terms; term++ {
 		for k := 0; k < len(logs); k++ { // The loop also extends the logs that it appends.
-			if len(logs[k]) < z.entries {
+			if len(logs[k]) < b.entries {
 				logs = append(logs, logs[k]+fmt.Sprint(term))
 			}
 		}
@@ -95,19 +101,20 @@ func (z size) logs() []string {
 	return logs
 }
 
-// models returns all clusters of this size, each in only one order of its servers. Many of them cannot occur in Raft.
-func (z size) models() []model {
+// models returns all clusters within the bounds, each in only one order of its servers.
+// Many of them cannot occur in Raft.
+func (b clusterBounds) models() []model {
 	var all []model
 	var extend func(m model, logs []string)
 	extend = func(m model, logs []string) {
-		if len(m) == z.servers {
+		if len(m) == b.servers {
 			all = append(all, m)
 			return
 		}
-		for k, log := range logs {
+		for k, log := range logs { // Later servers get only logs[k:], which rules out the other orders.
 			extend(append(slices.Clone(m), log), logs[k:])
 		}
 	}
-	extend(nil, z.logs())
+	extend(nil, b.logs())
 	return all
 }

@@ -21,7 +21,7 @@ func TestTermInALabelIsSaidToBeIgnored(t *testing.T) {
 	assert.Contains(t, a.Notes[0], `ignore the state in "S1 (term 2)", "S2 (term 1)" and "S3 (term 1)".`)
 }
 
-// As commands of entry 1, these texts would differ, and so break Log Matching.
+// If "currentTerm=2" and "currentTerm=1" were read as commands of entry 1, the logs would seem to break Log Matching.
 func TestCurrentTermAfterALogIsNoCommand(t *testing.T) {
 	a := Ask("S1: 1 currentTerm=2\nS2: 1 currentTerm=1\nS3: 1 currentTerm=2")
 
@@ -31,6 +31,7 @@ func TestCurrentTermAfterALogIsNoCommand(t *testing.T) {
 	assert.Equal(t, []string{want}, a.Notes)
 }
 
+// A remark gets a note, and changes nothing else: the elections are played with the same scripts as without it.
 func TestRemarkIsQuotedAndChangesNoFilm(t *testing.T) {
 	const otherRows = "S2: 1\nS3: 1"
 	withoutRemark := Ask(lines("S1: 1 2", otherRows))
@@ -64,7 +65,8 @@ func TestRemarkIsQuotedAndChangesNoFilm(t *testing.T) {
 	}
 }
 
-// Saved links hold the typed text, so these readings must stay as they are.
+// Each text has two meanings, and a note must say which was chosen. A link to the page holds the typed text, so the
+// choices must not change.
 func TestSecondMeaningIsNoted(t *testing.T) {
 	tests := []struct{ text, wantLogs, wantNote string }{
 		{

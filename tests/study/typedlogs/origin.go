@@ -7,30 +7,32 @@ import (
 )
 
 // This file answers "Can these logs occur?" It says yes only if it has a history that leads to the logs, and no only if
-// it has a proof. Otherwise the question stays undecided.
+// it has a proof. Otherwise the question stays undecided. A history is a sequence of elections and replications that
+// begins with empty logs, and search.go looks for it.
 
 // origin says whether the logs can occur, and returns a history if they can.
 func (c cluster) origin() (Claim, []Event) {
-	t, fits := c.tree()
+	tree, fits := newLogTree(c)
 	if !fits {
 		return undecided("The search has reached its bound: these logs have too many different terms."), nil
 	}
-	// The search would reject these logs too, but a count of votes gives the student a better reason.
-	if reasons := c.explainLackOfVotes(t); reasons != nil {
+	// A count of votes needs no search, and gives the student a better reason.
+	reasons := c.explainLackOfVotes(tree)
+	if reasons != nil {
 		return impossible(reasons...), nil
 	}
 
-	s := search{tree: t, quorum: c.quorum()}
-	last := s.run()
-	if last != nil {
-		return Claim{Verdict: verdictPossible, Text: "These logs can occur."}, c.history(t, last)
+	s := search{tree: tree, quorum: c.quorum()}
+	found := s.run()
+	if found != nil {
+		return Claim{Verdict: verdictPossible, Text: "These logs can occur."}, c.events(found, tree)
 	}
 
 	// The first search lets leaders append only typed entries, so its failure proves nothing. The relaxed search allows
 	// at least everything that Raft allows. If it also finds nothing, and has steps left, then no history exists.
 	s.isRelaxed = true
-	last = s.run()
-	if last != nil {
+	found = s.run()
+	if found != nil {
 		return undecided("Any history needs entries that have since vanished from all logs. " +
 			"The search does not construct such histories."), nil
 	}
@@ -58,16 +60,18 @@ func undecided(reason string) Claim {
 //
 // For example, in the logs 1 2, 1 3 and 1 4, the leader of term 4 was elected with the log 1. The entries of terms 2
 // and 3 existed by then, on two different servers. Both servers refused their votes, so no majority was left.
-func (c cluster) explainLackOfVotes(t tree) []string {
-	for earlierTerms, leader := range t.typedTerms {
-		ahead := t.branchEnds(earlierTerms) &^ upTo(leader.from) // Each of these logs costs the leader one vote.
+func (c cluster) explainLackOfVotes(tree *logTree) []string {
+	for earlierTerms, typed := range tree.typedTerms {
+		// Each leaf was on a different server at this election, so each leaf that is ahead costs the leader one vote.
+		leaves := tree.leavesAfter(earlierTerms)
+		ahead := leaves.minus(logsNotAheadOf(typed.logAtElection))
 		votes := len(c) - ahead.size()
 		if votes >= c.quorum() {
 			continue
 		}
 		return []string{
-			describeCandidate(t.logs[leader.from], t.logs[leader.to]),
-			describeRefusals(t, ahead),
+			describeCandidate(tree.milestone(typed.logAtElection), tree.milestone(typed.logAtEnd)),
+			describeRefusals(ahead, tree),
 			fmt.Sprintf("That leaves at most %d of %d votes, and it takes %d.", votes, len(c), c.quorum()),
 		}
 	}
@@ -85,10 +89,10 @@ func describeCandidate(before, after Log) string {
 }
 
 // describeRefusals says why each of the logs that were ahead of a candidate has cost it a vote.
-func describeRefusals(t tree, ahead set) string {
+func describeRefusals(ahead logSet, tree *logTree) string {
 	var entries []string
 	for log := range ahead.all() {
-		entries = append(entries, describeLastEntry(t.logs[log]))
+		entries = append(entries, describeLastEntry(tree.milestone(log)))
 	}
 	if len(entries) == 1 {
 		return "Some server had " + entries[0] + " by then, because that entry still exists. " +

@@ -12,7 +12,8 @@ import (
 )
 
 // This file tests the answer to "Can these logs occur?" Whenever the answer is yes, checkedVerdict (replay_test.go)
-// replays the history, and checks each of its sentences against the paper's rules.
+// replays the history, and checks each of its sentences against the paper's rules. In a text, a slash separates the
+// logs, and a dash is an empty log.
 
 var (
 	historiesFlag = flag.Int("histories", 200, "the number of random clusters of each kind whose histories are replayed")
@@ -72,7 +73,7 @@ func TestLogsWithoutAHistorySayWhy(t *testing.T) {
 			wantPattern: "cannot tell.* bound of 300000 steps",
 		},
 		{
-			name:        "the logs do not fit in a set",
+			name:        "the logs have more terms than the search can number",
 			text:        "1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 / 17 18 19 20 21 22 23 24 25 26 27 28 29 30 31 32 / -",
 			wantPattern: "cannot tell.* too many different terms",
 		},
@@ -91,33 +92,36 @@ func TestLogsWithoutAHistorySayWhy(t *testing.T) {
 // The answer must be "possible" exactly for the clusters that brute force (explore_test.go) reaches from empty logs.
 // Only with more than three servers may it be "undecided".
 func TestExhaustiveSearchAgreesOnWhatCanOccur(t *testing.T) {
-	sizes := []size{
-		{servers: 2, entries: 3, terms: 4, spare: 1},
+	sizes := []clusterBounds{
+		{servers: 2, entries: 3, terms: 4, extraEntries: 1},
 		{servers: 3, entries: 3, terms: 4},
 	}
 	if !testing.Short() {
 		sizes = append(sizes,
-			size{servers: 3, entries: 2, terms: 4, spare: 1},
-			size{servers: 4, entries: 2, terms: 3},
+			clusterBounds{servers: 3, entries: 2, terms: 4, extraEntries: 1},
+			clusterBounds{servers: 4, entries: 2, terms: 3},
 		)
 	}
 	if *thoroughFlag {
 		sizes = append(sizes,
-			size{servers: 3, entries: 3, terms: 4, spare: 1},
-			size{servers: 4, entries: 2, terms: 3, spare: 1},
-			size{servers: 5, entries: 2, terms: 4},
+			clusterBounds{servers: 3, entries: 3, terms: 4, extraEntries: 1},
+			clusterBounds{servers: 4, entries: 2, terms: 3, extraEntries: 1},
+			clusterBounds{servers: 5, entries: 2, terms: 4},
 		)
 	}
-	for _, z := range sizes {
-		t.Run(z.String(), func(t *testing.T) { checkWhatCanOccur(t, z) })
+	for _, bounds := range sizes {
+		t.Run(bounds.String(), func(t *testing.T) { checkWhatCanOccur(t, bounds) })
 	}
 }
 
-func checkWhatCanOccur(t *testing.T, z size) {
-	const rejected Verdict = "rejected" // The parser has found that the logs break a rule.
-	canOccur := reachable(z)
+func checkWhatCanOccur(t *testing.T, bounds clusterBounds) {
+	const (
+		rejected                Verdict = "rejected" // The parser has found that the logs break a rule.
+		maxServersAlwaysDecided         = 3
+	)
+	canOccur := reachable(bounds)
 	counts := map[Verdict]int{}
-	for _, m := range z.models() {
+	for _, m := range bounds.models() {
 		verdict := rejected
 		p, err := parse(m.String())
 		if err == nil {
@@ -129,7 +133,7 @@ func checkWhatCanOccur(t *testing.T, z size) {
 		}
 	}
 	t.Logf("%d clusters are reachable, and the verdicts are %v", len(canOccur), counts)
-	if z.servers <= 3 {
+	if bounds.servers <= maxServersAlwaysDecided {
 		assert.Zero(t, counts[verdictUndecided])
 	}
 }
@@ -155,7 +159,8 @@ func TestHistoriesOfLargeClustersObeyThePaper(t *testing.T) {
 			}
 
 			t.Logf("the verdicts are %v", counts)
-			assert.LessOrEqual(t, counts[verdictUndecided], *historiesFlag/100)
+			onePercent := *historiesFlag / 100
+			assert.LessOrEqual(t, counts[verdictUndecided], onePercent)
 			if run.needsVotes {
 				assert.Zero(t, counts[verdictImpossible], "these logs have occurred")
 			}
@@ -163,7 +168,7 @@ func TestHistoriesOfLargeClustersObeyThePaper(t *testing.T) {
 	}
 }
 
-// randomRun produces random logs.
+// randomRun produces random logs, by playing random terms on a model (see model_test.go).
 type randomRun struct {
 	servers    int
 	needsVotes bool // If false, any server may lead, so the logs may be impossible in Raft.
@@ -183,7 +188,10 @@ func (run randomRun) play(r *rand.Rand) model {
 		for run.needsVotes && !m.elects(m[leader]) {
 			leader = r.IntN(run.servers)
 		}
-		m[leader] += strings.Repeat(fmt.Sprint(term), r.IntN(maxAppended+1))
+		appended := r.IntN(maxAppended + 1)
+		m[leader] += strings.Repeat(fmt.Sprint(term), appended)
+
+		// Each request carries a random prefix of the leader's log. A follower that has that prefix deletes nothing.
 		requests := r.IntN(run.servers)
 		for range requests {
 			follower := r.IntN(run.servers)

@@ -6,15 +6,15 @@ import (
 	"dbdb/raft"
 )
 
-// This file turns an election that has been played into two claims: whether its candidate wins, and what the winner
-// does to the other logs.
+// This file turns an election that election.go has played into two claims: whether its candidate wins, and what the
+// winner does to the other logs. e.steps holds the recorded state after each command of the election's script.
 
 // outcome says whether the candidate wins, who has voted for it, and why the other servers have not.
 func (e *election) outcome() Claim {
 	candidate := name(e.candidate)
-	claim := Claim{Film: e.film, Reasons: e.explainVotes()}
+	claim := Claim{Film: e.filmName, Reasons: e.explainVotes()}
 	switch {
-	case e.needsRestart(): // A crashed candidate cannot win now. The reasons tell how it fares after a restart.
+	case e.cluster[e.candidate].IsDown: // The reasons still tell how the candidate fares after a restart.
 		claim.Verdict, claim.Text = verdictLoses, candidate+" is down."
 	case e.isWon():
 		claim.Verdict, claim.Text = verdictWins, candidate+" can win."
@@ -28,10 +28,10 @@ func (e *election) outcome() Claim {
 func (e *election) explainVotes() []string {
 	lastTerm := e.cluster[e.candidate].Log.lastTerm()
 	var voters, withLaterTerm, withLongerLog []int
-	for server, s := range e.steps[e.decidedAt].Servers {
+	for server, recorded := range e.steps[e.decidedAt].Servers {
 		switch {
-		case s.Role == "down": // A crashed server neither votes nor refuses.
-		case string(s.Vote) == name(e.candidate):
+		case recorded.Role == "down": // A crashed server neither votes nor refuses.
+		case string(recorded.Vote) == name(e.candidate):
 			voters = append(voters, server)
 		case e.cluster[server].Log.lastTerm() > lastTerm:
 			withLaterTerm = append(withLaterTerm, server)
@@ -47,7 +47,8 @@ func (e *election) explainVotes() []string {
 		reasons = append(reasons, refusal)
 	}
 	if len(withLongerLog) > 0 {
-		refusal := fmt.Sprintf("It is refused by %s, whose log is longer with the same last term.", listNames(withLongerLog))
+		refusal := fmt.Sprintf("It is refused by %s, whose log is longer with the same last term.",
+			listNames(withLongerLog))
 		reasons = append(reasons, refusal)
 	}
 	return reasons
@@ -55,7 +56,7 @@ func (e *election) explainVotes() []string {
 
 // restartClause returns words such as " after a restart of n1", or "" if the election needs no restart.
 func (e *election) restartClause() string {
-	if !e.needsRestart() {
+	if !e.restartsFirst() {
 		return ""
 	}
 	return " after a restart of " + listNames(e.cluster.down())
@@ -66,17 +67,13 @@ func (e *election) restartClause() string {
 func (e *election) repair() Claim {
 	leaderLog := e.cluster[e.candidate].Log
 	noopIndex := len(leaderLog) + 1
-	claim := Claim{
-		Verdict: verdictWins,
-		Text:    fmt.Sprintf("If %s wins, it keeps its log, and appends a no-op at index %d.", name(e.candidate), noopIndex),
-		Film:    e.film,
-		Step:    e.decidedAt,
-	}
+	text := fmt.Sprintf("If %s wins, it keeps its log, and appends a no-op at index %d.", name(e.candidate), noopIndex)
+	claim := Claim{Verdict: verdictWins, Text: text, Film: e.filmName, Step: e.decidedAt}
 	for follower, s := range e.cluster {
 		if follower == e.candidate {
 			continue
 		}
-		shared := s.Log.shared(leaderLog)
+		shared := s.Log.commonPrefixLen(leaderLog)
 		claim.Followers = append(claim.Followers, Repair{
 			Name:     name(follower),
 			IsDown:   s.IsDown,

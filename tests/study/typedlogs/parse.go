@@ -9,49 +9,50 @@ import (
 	"dbdb/raft"
 )
 
-// This file lists the steps that turn the typed text into servers, and checks the result. Students copy logs from
-// slides, exams and program output, so the steps accept many notations. Where a text is ambiguous, they pick one
+// This file lists the passes that turn the typed text into servers, and checks the result. Students copy logs from
+// slides, exams and program output, so the passes accept many notations. Where a text is ambiguous, they pick one
 // reading and add a note for the student. doc.go defines row, header, label and compound entry.
 
 // These limits keep the answers quick, and the page readable.
 const (
-	maxBytes   = 4000
-	minServers = 2
-	maxServers = 7
-	maxEntries = 20 // in one log, from the first typed index on
-	maxTerm    = 999
-	maxLabel   = 12  // in characters
-	maxFirst   = 101 // the highest index at which the typed entries may begin
+	maxTextBytes   = 4000
+	minServers     = 2
+	maxServers     = 7
+	maxEntries     = 20 // in one log, from the first typed index on
+	maxTerm        = 999
+	maxLabelLength = 12  // in characters
+	maxFirstIndex  = 101 // the highest index at which the typed entries may begin
 )
 
-// notGiven stands for a number that the text leaves open.
+// notGiven stands for a number that the text does not state.
 const notGiven = -1
 
 // headingLabel matches a label that names no server, such as "Logs" or "commitIndex".
 var headingLabel = regexp.MustCompile(`(?i)^(logs|servers|(current ?)?terms?|commit ?(index)?)$`)
 
-// parser holds the text, and what the steps have found in it so far.
+// parser holds the text, and what the passes have found in it so far.
 type parser struct {
-	lines   []string
-	rows    []row
-	header  row // the row of indexes, if any
-	first   int // the index of the first entries, or notGiven
-	servers []Server
-	remarks []string // the parts of the rows that are ignored
-	notes   []string // the choices that the text has left open
+	lines      []string
+	rows       []row
+	header     row // the row of indexes, if any
+	firstIndex int // the index of the first typed entries, or notGiven
+	servers    []Server
+	remarks    []string // the parts of the rows that are ignored
+	notes      []string // for the student, about ambiguous or ignored text
 }
 
 // parse reads the servers in a text. It returns the parser even with an error, because the notes may explain that error.
 func parse(text string) (*parser, error) {
-	if len(text) > maxBytes {
+	if len(text) > maxTextBytes {
 		return &parser{}, tooLongError(text)
 	}
-	p := &parser{lines: splitLines(text), first: notGiven}
-	read := p.readTable
+	p := &parser{lines: splitLines(text), firstIndex: notGiven}
+	var err error
 	if slices.ContainsFunc(p.lines, labLine.MatchString) {
-		read = p.readLabLines
+		err = p.readLabLines()
+	} else {
+		err = p.readTable()
 	}
-	err := read()
 	if err != nil {
 		return p, err
 	}
@@ -72,7 +73,7 @@ func (p *parser) readTable() error {
 	if err := p.readLabeledHeaders(); err != nil {
 		return err
 	}
-	p.findServerNumbers()
+	p.labelNumberedServers()
 	if err := p.readServers(); err != nil {
 		return err
 	}
@@ -95,26 +96,26 @@ func (p *parser) readServers() error {
 	return err
 }
 
-// addOmittedEntries gives every log the entries before the first index. They get the lowest typed term, so that
-// they add no new term, and change no answer about the typed entries.
+// addOmittedEntries checks the first index, which defaults to 1, and gives every log the entries before that index.
+// They get the lowest typed term, so that they add no new term, and change no answer about the typed entries.
 func (p *parser) addOmittedEntries() error {
 	switch {
-	case p.first == 0:
+	case p.firstIndex == 0:
 		return errors.New("the indexes begin at 0. That is either the first entry, or a dummy entry before it. " +
 			"Number the entries from 1, and leave out any dummy")
-	case p.first > maxFirst:
-		return fmt.Errorf("the first index is at most %d. Subtract the same number from all indexes", maxFirst)
-	case p.first == notGiven || p.first == 1:
-		p.first = 1
+	case p.firstIndex > maxFirstIndex:
+		return fmt.Errorf("the first index is at most %d. Subtract the same number from all indexes", maxFirstIndex)
+	case p.firstIndex == notGiven || p.firstIndex == 1:
+		p.firstIndex = 1
 		return nil
 	}
 	lowest := p.lowestTerm()
-	omitted := slices.Repeat(Log{lowest}, p.first-1)
+	omitted := slices.Repeat(Log{lowest}, p.firstIndex-1)
 	for k, s := range p.servers {
 		p.servers[k].Log = slices.Concat(omitted, s.Log)
 	}
-	p.note("The logs begin at index %d. The answers assume that all servers have the same entries before it, of term %d.",
-		p.first, lowest)
+	p.note("The logs begin at index %d. "+
+		"The answers assume that all servers have the same entries before it, of term %d.", p.firstIndex, lowest)
 	return nil
 }
 
@@ -148,15 +149,16 @@ func (p *parser) checkServers() error {
 
 // checkServer checks a server against the limits, and against the servers in earlier lines.
 func (p *parser) checkServer(s Server, earlier []Server) error {
+	typedEntries := len(s.Log) - (p.firstIndex - 1)
 	switch {
 	case headingLabel.MatchString(s.Label):
 		return fmt.Errorf("%q is not a server. Remove the line, or begin it with # and a space", s.Label)
 	case len(earlier) == maxServers:
 		return fmt.Errorf("there is room for at most %d servers", maxServers)
-	case len(s.Log) >= p.first+maxEntries:
+	case typedEntries > maxEntries:
 		return fmt.Errorf("there is room for at most %d entries in a log", maxEntries)
-	case len([]rune(s.Label)) > maxLabel:
-		return fmt.Errorf("a label has at most %d characters", maxLabel)
+	case len([]rune(s.Label)) > maxLabelLength:
+		return fmt.Errorf("a label has at most %d characters", maxLabelLength)
 	}
 	for _, other := range earlier {
 		onlyOneHasLabel := (s.Label == "") != (other.Label == "")
@@ -168,7 +170,7 @@ func (p *parser) checkServer(s Server, earlier []Server) error {
 			return fmt.Errorf("line %d already has the label %s", other.line, s.Label)
 		}
 	}
-	return checkRules(s, earlier, p.first)
+	return checkRules(s, earlier, p.firstIndex)
 }
 
 // note tells the student how the parser has read an ambiguous part of the text.

@@ -7,7 +7,8 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// This file tests how logs of bare terms are read, and what a student is told about a mistake.
+// This file tests how logs of bare terms are read, and what a student is told about a mistake. The expected logs
+// are written as in "1 2 / 1 / -", where a dash is an empty log.
 
 func TestLogsAreReadAsPeopleTypeThem(t *testing.T) {
 	texts := []string{

@@ -11,8 +11,8 @@ import (
 	"dbdb/raft"
 )
 
-// This file checks a history as a careful student would. It reads only the printed sentences, follows them from empty
-// logs on, and checks each against Figure 2 of the paper.
+// This file checks a history, which is the answer's account of how the typed logs can have come about. Like a careful
+// student, it reads only the printed sentences, follows them from empty logs on, and checks each against Figure 2.
 
 var (
 	// electionSentence matches "n1 wins with the votes of n1 and n2, and appends entries 2–3".
@@ -70,7 +70,9 @@ func (r *replay) playTerm(event Event) {
 	for _, sentence := range sendings {
 		match := sendingSentence.FindStringSubmatch(sentence)
 		require.NotNil(r.t, match, sentence)
-		followers, sent, replaced := numbersIn(match[1]), parseRange(match[2]), parseRange(match[3])
+		followers := numbersIn(match[1])
+		sent := parseRange(match[2])
+		replaced := parseRange(match[3])
 		for _, follower := range followers {
 			deleted := r.appendEntries(leader, follower, sent)
 			require.Equal(r.t, replaced, deleted, sentence)
@@ -82,11 +84,14 @@ func (r *replay) playTerm(event Event) {
 func (r *replay) playElection(sentence string) int {
 	match := electionSentence.FindStringSubmatch(sentence)
 	require.NotNil(r.t, match, sentence)
-	leader, voters, appended := numbersIn(match[1])[0], numbersIn(match[2]), parseRange(match[3])
+	leader := numbersIn(match[1])[0]
+	voters := numbersIn(match[2])
+	appended := parseRange(match[3])
 	r.checkVotes(leader, voters)
 	if appended != noIndexes {
-		require.Len(r.t, r.logs[leader], appended.first, "a leader only appends")
-		for range appended.last - appended.first + 1 {
+		nextIndex := len(r.logs[leader]) // The length counts the dummy entry.
+		require.Equal(r.t, nextIndex, appended.first, "a leader only appends")
+		for index := appended.first; index <= appended.last; index++ {
 			r.logs[leader] = append(r.logs[leader], r.term)
 		}
 	}
@@ -99,6 +104,7 @@ func (r *replay) checkVotes(leader int, voters []int) {
 	require.IsIncreasing(r.t, voters, "a server votes once")
 	require.Greater(r.t, 2*len(voters), len(r.logs), "a leader needs a majority")
 	for _, voter := range voters {
+		// Terms never fall along a log, so the highest term is the last term.
 		leaderTerm, voterTerm := slices.Max(r.logs[leader]), slices.Max(r.logs[voter])
 		hasLaterTerm := leaderTerm > voterTerm
 		isAsLong := leaderTerm == voterTerm && len(r.logs[leader]) >= len(r.logs[voter])

@@ -11,30 +11,6 @@ import (
 // horizontal lines of tables, and takes the remarks out of each row. So the line "S1 (leader): 1 1 2 down" becomes the
 // row "S1: 1 1 2", marked as down.
 
-// stateVariable matches a variable of Figure 2 with its value, as in "currentTerm=2, " or "voted for S1".
-const stateVariable = `(?:current[ _]?term|voted[ _]?for|commit[ _]?index|last[ _]?applied)[\s:=]+[\w∅-]+[\s,;|│]*`
-
-var (
-	// ignoredLine matches a blank line, a comment such as "# Question 4", a code fence, or a lone bracket.
-	ignoredLine = regexp.MustCompile("^(#?$|# |```|[][{}]$)")
-	// hashHeader matches "# | 1 | 2", which looks like a comment, but is a row of indexes.
-	hashHeader = regexp.MustCompile(`^#( +[|│] +\d+)+$`)
-	// arrowRemark matches an arrow after a log, and the words that follow, as in "1 2 3 <- index".
-	arrowRemark = regexp.MustCompile(`([\d)\]|])\s+(<-+|←)\s*\pL.*`)
-	// downRemark matches the mark of a crashed server, such as "down" or "(crashed)".
-	downRemark = regexp.MustCompile(`(?i) ?\(?\b(down|crashed)\b\)?`)
-	// tableLine matches a horizontal line of a table, such as "---|---", "===+===" or "├──┼──┤".
-	tableLine = regexp.MustCompile(`^[-+|: ]*---[-+|: ]*$|^[=+ ]*===[=+ ]*$|^[─-╿ ]+$`)
-	// roleRemark matches a role in parentheses, as in "S1 (leader)".
-	roleRemark = regexp.MustCompile(`(?i)(\S)\s*\((leader|follower|candidate)\)`)
-	// numberLabel matches a server's number in parentheses, as in "(1) 2 2". In "(1) (2)", the numbers are terms.
-	numberLabel = regexp.MustCompile(`^\((\d)\)\s+([^(\s])`)
-
-	// stateRemark matches Figure 2's variables in brackets of their own, or at the end of a row.
-	// Elsewhere they may be the commands of entries.
-	stateRemark = regexp.MustCompile(`(?i)(\S)(?:\s+\((?:` + stateVariable + `)+\)|[\s,;|│]+(?:` + stateVariable + `)+$)`)
-)
-
 // row is a line that holds a log or indexes.
 type row struct {
 	text         string // without remarks
@@ -47,24 +23,40 @@ type row struct {
 	entries      []compoundEntry
 }
 
-// splitLines splits a text into lines. A text of one line holds all logs, as in "1 2 / 1 3" or "[[1, 2], [1, 3]]",
-// so splitLines splits that text between the logs.
+// splitLines splits a text into lines. A text of one line holds all logs, as in "1 2 / 1 3", "1 2; 1 3" or
+// "[[1, 2], [1, 3]]", so splitLines splits that text between the logs.
 func splitLines(text string) []string {
 	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
 	isOneLine := !strings.Contains(strings.TrimSpace(text), "\n")
-	if isOneLine && strings.Contains(text, "/") {
+	switch {
+	case isOneLine && strings.Contains(text, "/"):
 		text = strings.ReplaceAll(text, "/", "\n")
-	} else if isOneLine {
+	case isOneLine:
 		text = strings.NewReplacer("],", "]\n", ";", "\n").Replace(text)
 	}
 	return strings.Split(text, "\n")
 }
 
+var (
+	// horizontalLine matches a line that only separates the rows of a table.
+	horizontalLine = regexp.MustCompile(anyOf(
+		`^[-+|: ]*---[-+|: ]*$`, // ---|---
+		`^[=+ ]*===[=+ ]*$`,     // ===+===
+		`^[─-╿ ]+$`,             // ├──┼──┤
+	))
+	// ignoredLine matches a blank line, a comment such as "# Question 4", a code fence, or a lone bracket.
+	ignoredLine = regexp.MustCompile("^(#?$|# |```|[][{}]$)")
+	// hashHeader matches "# | 1 | 2", which looks like a comment, but is a row of indexes.
+	hashHeader = regexp.MustCompile(`^#( +[|│] +\d+)+$`)
+	// numberLabel matches a server's number in parentheses, as in "(1) 2 2". In "(1) (2)", the numbers are terms.
+	numberLabel = regexp.MustCompile(`^\((\d)\)\s+([^(\s])`)
+)
+
 // findRows makes a row of each line that is not blank, a comment or a horizontal line.
 func (p *parser) findRows() {
 	for k, line := range p.lines {
 		line = strings.TrimFunc(line, isSeparator)
-		if tableLine.MatchString(line) {
+		if horizontalLine.MatchString(line) {
 			if len(p.rows) > 0 {
 				p.rows[len(p.rows)-1].isUnderlined = true
 			}
@@ -79,17 +71,35 @@ func (p *parser) findRows() {
 	}
 }
 
-// removeRemarks returns a line without its remarks. Even a role is ignored, because all servers begin as followers.
+// stateVariable matches a variable of Figure 2 with its value, as in "currentTerm=2, " or "voted for S1".
+const stateVariable = `(?:current[ _]?term|voted[ _]?for|commit[ _]?index|last[ _]?applied)[\s:=]+[\w∅-]+[\s,;|│]*`
+
+var (
+	// downRemark matches the mark of a crashed server, such as "down" or "(crashed)".
+	downRemark = regexp.MustCompile(`(?i) ?\(?\b(down|crashed)\b\)?`)
+	// arrowRemark matches an arrow after a log, and the words that follow, as in "1 2 3 <- index".
+	arrowRemark = regexp.MustCompile(`([\d)\]|])\s+(<-+|←)\s*\pL.*`)
+	// roleRemark matches a role in parentheses, as in "S1 (leader)".
+	roleRemark = regexp.MustCompile(`(?i)(\S)\s*\((leader|follower|candidate)\)`)
+	// stateRemark matches Figure 2's variables, but only in two places. Elsewhere they may be the commands of entries.
+	stateRemark = regexp.MustCompile(`(?i)(\S)` + anyOf(
+		`\s+\((?:`+stateVariable+`)+\)`,    // in parentheses of their own
+		`[\s,;|│]+(?:`+stateVariable+`)+$`, // at the end of a row
+	))
+)
+
+// removeRemarks returns a line without its remarks, and records the ignored remarks for a note. Even a role is
+// ignored, because all servers begin as followers.
 func (p *parser) removeRemarks(line string) string {
-	line = p.ignore(arrowRemark, line)
+	line = p.moveToRemarks(arrowRemark, line)
 	line = strings.TrimSpace(downRemark.ReplaceAllString(line, ""))
-	line = p.ignore(roleRemark, line)
-	return p.ignore(stateRemark, line)
+	line = p.moveToRemarks(roleRemark, line)
+	return p.moveToRemarks(stateRemark, line)
 }
 
-// ignore removes the remarks that match a pattern from a line, and records them for a note. The pattern's first group
-// must match the character before the remark, which stays in the line.
-func (p *parser) ignore(pattern *regexp.Regexp, line string) string {
+// moveToRemarks returns a line without the remarks that match a pattern, and adds them to p.remarks. The pattern's
+// first group must match the character before the remark, which stays in the line.
+func (p *parser) moveToRemarks(pattern *regexp.Regexp, line string) string {
 	for _, match := range pattern.FindAllStringSubmatch(line, -1) {
 		whole, before := match[0], match[1]
 		remark := strings.TrimPrefix(whole, before)
@@ -101,8 +111,9 @@ func (p *parser) ignore(pattern *regexp.Regexp, line string) string {
 	return pattern.ReplaceAllString(line, "$1")
 }
 
-// toggleDown returns the whole text, with the remark "down" added to a line or removed from it. Lines count from 1.
-func (p *parser) toggleDown(line int) string {
+// textWithDownToggled returns the whole text, with the remark "down" added to a line or removed from it.
+// Lines count from 1.
+func (p *parser) textWithDownToggled(line int) string {
 	lines := slices.Clone(p.lines)
 	k := line - 1
 	if downRemark.MatchString(lines[k]) {
@@ -111,9 +122,4 @@ func (p *parser) toggleDown(line int) string {
 		lines[k] += " down"
 	}
 	return strings.Join(lines, "\n")
-}
-
-// isSeparator reports whether a character only stands between labels and entries. U+FEFF is a byte order mark.
-func isSeparator(r rune) bool {
-	return unicode.IsSpace(r) || strings.ContainsRune(",;|│\"'\ufeff", r)
 }

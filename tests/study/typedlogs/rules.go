@@ -8,8 +8,8 @@ import (
 // This file rejects a log that breaks a rule of Raft, alone or together with one other log. Logs that pass may still be
 // impossible as a whole, which origin.go decides.
 
-// checkRules returns an error that names the first rule that a server's log breaks. firstIndex is the index of the
-// first typed entries.
+// checkRules returns an error that names the first rule that a server's log breaks, alone or together with one of the
+// other logs. firstIndex is the index of the first typed entries.
 func checkRules(s Server, others []Server, firstIndex int) error {
 	if err := checkTermsNeverFall(s.Log); err != nil {
 		return err
@@ -40,7 +40,8 @@ func checkTermsNeverFall(log Log) error {
 
 // checkCommandsAgree compares the commands in the common prefix of two logs, wherever both servers have a typed command.
 func checkCommandsAgree(s, other Server, firstIndex int) error {
-	sharedTyped := s.Log.shared(other.Log) - firstIndex + 1
+	omitted := firstIndex - 1 // Log holds the entries before the first index, but the field entries does not.
+	sharedTyped := s.Log.commonPrefixLen(other.Log) - omitted
 	for k := range min(len(s.entries), len(other.entries), sharedTyped) {
 		own, theirs := s.entries[k].command, other.entries[k].command
 		if own != "" && theirs != "" && own != theirs {
@@ -55,7 +56,7 @@ func checkCommandsAgree(s, other Server, firstIndex int) error {
 
 // checkLogMatching rejects logs that agree again after they have diverged, as 1 1 3 and 1 2 3 do.
 func checkLogMatching(log Log, other Server) error {
-	shared := log.shared(other.Log)
+	shared := log.commonPrefixLen(other.Log)
 	for k := shared; k < min(len(log), len(other.Log)); k++ {
 		if log[k] == other.Log[k] {
 			return fmt.Errorf("this log and line %d both have term %d at index %d, but differ at index %d. "+
@@ -69,12 +70,13 @@ func checkLogMatching(log Log, other Server) error {
 // checkOneLeaderPerTerm rejects logs that both have some term after they have diverged, as 1 2 and 1 1 2 do.
 // All entries of a term come from one leader, so the term begins at the same index in every log.
 func checkOneLeaderPerTerm(log Log, other Server) error {
-	shared := log.shared(other.Log)
+	shared := log.commonPrefixLen(other.Log)
 	for _, term := range log[shared:] {
 		if slices.Contains(other.Log[shared:], term) {
 			here, there := slices.Index(log, term)+1, slices.Index(other.Log, term)+1
 			return fmt.Errorf("term %d begins at index %d here, but at index %d in line %d. "+
-				"That takes two leaders of one term, which Election Safety forbids (§5.2)", term, here, there, other.line)
+				"That takes two leaders of one term, which Election Safety forbids (§5.2)",
+				term, here, there, other.line)
 		}
 	}
 	return nil

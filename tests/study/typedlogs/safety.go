@@ -66,21 +66,26 @@ func (c cluster) electionFloor() Log {
 	}
 }
 
-// lowerFloor cuts each log that is not behind the floor after the first entry of its branch. It returns the least
-// up-to-date result, or the floor if no result is behind the floor.
+// lowerFloor returns how far one round of partial repairs can lower the floor. The electable logs, which are not behind
+// the floor, share a prefix, and each continues with its own branch. A repair can leave a follower with that prefix and
+// the first entry of a branch. The result is the least up-to-date such log, or the floor if no such log is behind it.
 func lowerFloor(floor Log, logs []Log) Log {
 	var electable []Log
 	common := len(floor) // the length of the prefix that all electable logs share with the floor
 	for _, log := range logs {
 		if !log.isBehind(floor) {
 			electable = append(electable, log)
-			common = min(common, log.shared(floor))
+			common = min(common, log.commonPrefixLen(floor))
 		}
 	}
 	lowest := floor
 	for _, log := range electable {
-		if len(log) > common && log[:common+1].isBehind(lowest) {
-			lowest = log[:common+1]
+		if len(log) == common {
+			continue // This log has no branch.
+		}
+		branchStart := log[:common+1]
+		if branchStart.isBehind(lowest) {
+			lowest = branchStart
 		}
 	}
 	return lowest

@@ -10,6 +10,7 @@ import (
 )
 
 // This file checks the two proofs of safety.go on every small cluster, against the brute force of explore_test.go.
+// The brute force works on a model, which writes each log as a string of terms, such as "113" (see model_test.go).
 
 var (
 	serversFlag   = flag.Int("servers", 4, "the largest cluster in which the safe entries are checked")
@@ -18,18 +19,19 @@ var (
 	electionsFlag = flag.Int("elections", 3, "the number of successive elections that a safe entry must survive")
 )
 
+// No server that lacks the safe prefix may win, however the elections before it have replicated their entries.
 func TestNoElectionsLoseASafeEntry(t *testing.T) {
-	sizes := []size{
+	sizes := []clusterBounds{
 		{servers: 2, entries: 3, terms: 4},
 		{servers: 3, entries: 3, terms: 4}, // In some of these clusters, a loss takes two elections.
 	}
 	for servers := minServers; servers <= *serversFlag; servers++ {
-		sizes = append(sizes, size{servers: servers, entries: *entriesFlag, terms: *termsFlag})
+		sizes = append(sizes, clusterBounds{servers: servers, entries: *entriesFlag, terms: *termsFlag})
 	}
 
 	checked := 0
-	for _, z := range sizes {
-		for _, m := range z.models() {
+	for _, bounds := range sizes {
+		for _, m := range bounds.models() {
 			p, err := parse(m.String())
 			if err != nil {
 				continue // The logs break a rule of Raft, so they get no answers.
@@ -55,27 +57,27 @@ func modelLog(log Log) string {
 	return digits
 }
 
-// A server that cannot win the next election may still win a later one. Its last entry can be committed exactly if
+// A server that cannot win the next election may still win a later election. Its last entry can be committed exactly if
 // some server with that entry ever leads.
 func TestExhaustiveSearchAgreesOnWhatCanBeCommitted(t *testing.T) {
-	sizes := []size{{servers: 3, entries: 2, terms: 3, spare: 1}}
+	sizes := []clusterBounds{{servers: 3, entries: 2, terms: 3, extraEntries: 1}}
 	if !testing.Short() {
-		sizes = append(sizes, size{servers: 3, entries: 2, terms: 4, spare: 1})
+		sizes = append(sizes, clusterBounds{servers: 3, entries: 2, terms: 4, extraEntries: 1})
 	}
 	if *thoroughFlag {
 		sizes = append(sizes,
-			size{servers: 3, entries: 3, terms: 4, spare: 1},
-			size{servers: 4, entries: 2, terms: 3, spare: 1},
+			clusterBounds{servers: 3, entries: 3, terms: 4, extraEntries: 1},
+			clusterBounds{servers: 4, entries: 2, terms: 3, extraEntries: 1},
 		)
 	}
-	for _, z := range sizes {
-		t.Run(z.String(), func(t *testing.T) { checkWhatCanBeCommitted(t, z) })
+	for _, bounds := range sizes {
+		t.Run(bounds.String(), func(t *testing.T) { checkWhatCanBeCommitted(t, bounds) })
 	}
 }
 
-func checkWhatCanBeCommitted(t *testing.T, z size) {
+func checkWhatCanBeCommitted(t *testing.T, bounds clusterBounds) {
 	counts := map[bool]int{} // by whether the entry can be committed
-	for _, m := range z.models() {
+	for _, m := range bounds.models() {
 		p, err := parse(m.String())
 		if err != nil {
 			continue // The logs break a rule of Raft, so they get no answers.
@@ -83,11 +85,12 @@ func checkWhatCanBeCommitted(t *testing.T, z size) {
 		c := cluster(p.servers)
 		for server, log := range m {
 			if log == "" || m.elects(log) {
-				continue
+				continue // The server has no entry, or can commit its last entry by winning now.
 			}
-			var noWinners []*election
-			got, _ := c.canStillCommit(c[server].Log, noWinners)
-			want := canEverLead(m, log, z.entries+z.spare)
+			// Without played elections, canStillCommit must rely on the proof in electionFloor.
+			var noElections []*election
+			got, _ := c.canStillCommit(c[server].Log, noElections)
+			want := canEverLead(m, log, bounds.maxLength())
 			require.Equal(t, want, got, "the last entry of %s in\n%v", log, m)
 			counts[got]++
 		}

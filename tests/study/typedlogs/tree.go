@@ -1,113 +1,140 @@
 package typedlogs
 
-import "slices"
+import (
+	"slices"
 
-// This file numbers the logs that a server can have had on its way to the typed logs, so that the search in search.go
-// can keep a set of logs in one machine word.
+	"dbdb/raft"
+)
+
+// This file gives a small ID to each log that a server can have had on its way to the typed logs, so that the search
+// in search.go can keep a set of logs in one machine word.
 //
 // An earlier log is a prefix of a typed log, perhaps followed by vanished entries: entries that no typed log holds,
 // because later leaders have overwritten them. Logs can diverge but never join again, so the prefixes form a tree.
 //
-// Only a milestone gets a number. A milestone is the empty log, a whole typed log, or a prefix of a typed log that ends
+// Only a milestone gets an ID. A milestone is the empty log, a whole typed log, or a prefix of a typed log that ends
 // just before a new term. Any other prefix could grow to the next milestone without changing a vote.
 //
-// The milestones get the even numbers, from the least up-to-date to the most. So comparing two numbers compares the
-// logs as a voter does. The odd number after a milestone stands for that milestone followed by any vanished entries.
-// For the typed logs 1 1 3 and 1 1 4 4, the numbers are:
+// The milestones get the even IDs, from the least up-to-date to the most. So comparing two even IDs compares the logs
+// as a voter does. The odd ID after a milestone stands for that milestone followed by any vanished entries.
+// For the typed logs 1 1 3 and 1 1 4 4, the IDs are:
 //
 //	0  the empty log     1  only vanished entries
 //	2  1 1               3  1 1, and vanished entries
 //	4  1 1 3             5  1 1 3, and vanished entries
 //	6  1 1 4 4           7  1 1 4 4, and vanished entries
 
-// emptyLog is the number of the log with which every server begins.
-const emptyLog = 0
+// logID stands for a log. An even ID is a milestone, and an odd ID also has vanished entries.
+type logID int
 
-// numbersPerMilestone counts the even number of a milestone, and the odd number after it.
-const numbersPerMilestone = 2
+const (
+	emptyLog        logID = 0
+	idsPerMilestone       = 2 // an even ID, and the odd ID after it
+)
 
-func hasVanishedEntries(log int) bool { return log%2 == 1 }
+func (id logID) hasVanishedEntries() bool { return id%2 == 1 }
 
-func withVanishedEntries(log int) int { return log | 1 }
+func (id logID) withVanishedEntries() logID { return id | 1 }
 
-// tree describes the numbered logs. Its first three slices are indexed by the number of a log.
-type tree struct {
-	logs       []Log // the milestone, without any vanished entries
-	prefixes   []set // the logs that a leader with this log can give to a follower, including this log
-	alreadyHas []set // the prefixes that a follower with this log certainly has, so that receiving them changes nothing
+// logsNotAheadOf returns the logs with which a server votes for a candidate that has the given log.
+func logsNotAheadOf(candidate logID) logSet { return setUpTo(candidate) }
 
-	goals      []int    // the number of each server's typed log
-	typedTerms []growth // for each term in the typed logs, oldest first, how its leader's log has grown
+// logTree holds what the search must know about the typed logs.
+type logTree struct {
+	nodes      []treeNode  // indexed by logID
+	typedLogs  []logID     // indexed by server
+	typedTerms []typedTerm // oldest first
 }
 
-// growth holds the numbers of two logs: the log with which a leader wins, and its log at the end of its term.
-type growth struct{ from, to int }
+// treeNode describes the log with one ID. The methods of logTree with the same names explain the fields.
+type treeNode struct {
+	milestone       Log
+	prefixes        logSet
+	certainPrefixes logSet
+}
 
-// tree numbers the logs of a cluster. It reports false if they need more numbers than a set can hold.
-func (c cluster) tree() (t tree, fits bool) {
-	all := c.milestones()
-	if numbersPerMilestone*len(all) > setSize {
-		return tree{}, false
+// typedTerm is a term that occurs in a typed log, with what the typed logs reveal about the term's leader.
+type typedTerm struct {
+	term          raft.Term
+	logAtElection logID // everything before the term's first entry
+	logAtEnd      logID // the longest milestone that ends in this term
+}
+
+// milestone returns the entries of a log, without any vanished entries.
+func (t *logTree) milestone(id logID) Log { return t.nodes[id].milestone }
+
+// prefixes returns the logs that a leader with the given log can send to a follower, including that log itself.
+func (t *logTree) prefixes(id logID) logSet { return t.nodes[id].prefixes }
+
+// certainPrefixes returns the prefixes that a follower with the given log is sure to have, so that receiving them
+// changes nothing. They differ from prefixes only for a log with vanished entries (see addMilestone).
+func (t *logTree) certainPrefixes(id logID) logSet { return t.nodes[id].certainPrefixes }
+
+// leavesAfter returns the leaves of the tree as it is after the given number of typed terms. No leaf is a prefix of
+// another. Each leaf ends in an entry of a typed log, so some server must keep that leaf from then on.
+func (t *logTree) leavesAfter(typedTermsDone int) logSet {
+	var leaves logSet
+	for _, typed := range t.typedTerms[:typedTermsDone] {
+		leaves = leaves.minus(t.prefixes(typed.logAtEnd))
+		leaves.add(typed.logAtEnd)
 	}
+	return leaves
+}
+
+// newLogTree builds the tree of a cluster's logs. It reports false if they need more IDs than a set can hold.
+func newLogTree(c cluster) (t *logTree, fits bool) {
+	all := milestonesOf(c)
+	if idsPerMilestone*len(all) > setCapacity {
+		return nil, false
+	}
+	t = &logTree{}
 	for k, log := range all {
 		t.addMilestone(log, all)
-		isLastOfTerm := k+1 == len(all) || all[k+1].lastTerm() != log.lastTerm()
+		term := log.lastTerm()
+		isLastOfTerm := k+1 == len(all) || all[k+1].lastTerm() != term
 		if len(log) > 0 && isLastOfTerm {
-			beforeTerm := log[:slices.Index(log, log.lastTerm())]
-			t.typedTerms = append(t.typedTerms, growth{from: all.number(beforeTerm), to: all.number(log)})
+			beforeTerm := log[:slices.Index(log, term)]
+			typed := typedTerm{term: term, logAtElection: all.id(beforeTerm), logAtEnd: all.id(log)}
+			t.typedTerms = append(t.typedTerms, typed)
 		}
 	}
 	for _, s := range c {
-		t.goals = append(t.goals, all.number(s.Log))
+		t.typedLogs = append(t.typedLogs, all.id(s.Log))
 	}
 	return t, true
 }
 
-// addMilestone adds the next even number and the next odd number. All less up-to-date milestones must have been added.
-func (t *tree) addMilestone(log Log, all milestones) {
-	var prefixes set
+// addMilestone adds the nodes for the next even ID and the next odd ID. All less up-to-date milestones must have been
+// added.
+func (t *logTree) addMilestone(log Log, all milestones) {
+	id := all.id(log)
+	var prefixes logSet
 	for _, other := range all {
 		if log.hasPrefix(other) {
-			prefixes |= only(all.number(other))
+			prefixes.add(all.id(other))
 		}
 	}
-	even := all.number(log)
-	t.add(log, prefixes, prefixes)
+	even := treeNode{milestone: log, prefixes: prefixes, certainPrefixes: prefixes}
 
-	// If this milestone is several entries longer than its parent, it also stands for the unnumbered prefixes between
-	// them. Vanished entries may follow such a prefix, so a follower with the odd number may lack the milestone's end.
-	alreadyHas := prefixes
-	if even != emptyLog {
-		shorter := prefixes &^ only(even)
-		parent := t.logs[shorter.highest()]
+	odd := even
+	odd.prefixes.add(id.withVanishedEntries())
+	// If this milestone is several entries longer than its parent, it also stands for the prefixes between them,
+	// which have no IDs. Vanished entries may follow such a prefix, so a follower with the odd ID may lack the
+	// milestone's last entries.
+	if id != emptyLog {
+		ancestors := prefixes.minus(setOf(id))
+		parent := t.milestone(ancestors.highest())
 		if len(log) > len(parent)+1 {
-			alreadyHas = shorter
+			odd.certainPrefixes = ancestors
 		}
 	}
-	t.add(log, prefixes|only(withVanishedEntries(even)), alreadyHas)
-}
-
-func (t *tree) add(log Log, prefixes, alreadyHas set) {
-	t.logs = append(t.logs, log)
-	t.prefixes = append(t.prefixes, prefixes)
-	t.alreadyHas = append(t.alreadyHas, alreadyHas)
-}
-
-// branchEnds returns the leaves of the tree as it is after the given count of typed terms. No log holds two of them.
-// Each leaf ends in an entry of a typed log, so some server must keep it from then on.
-func (t tree) branchEnds(termCount int) set {
-	var ends set
-	for _, g := range t.typedTerms[:termCount] {
-		ends &^= t.prefixes[g.to]
-		ends |= only(g.to)
-	}
-	return ends
+	t.nodes = append(t.nodes, even, odd)
 }
 
 // milestones holds distinct logs, from the least up-to-date to the most.
 type milestones []Log
 
-func (c cluster) milestones() milestones {
+func milestonesOf(c cluster) milestones {
 	all := milestones{Log{}}
 	for _, s := range c {
 		for k, term := range s.Log {
@@ -121,8 +148,8 @@ func (c cluster) milestones() milestones {
 	return slices.CompactFunc(all, slices.Equal)
 }
 
-// number returns the even number of a milestone.
-func (all milestones) number(log Log) int {
+// id returns the even ID of a log, which must be a milestone.
+func (all milestones) id(log Log) logID {
 	k, _ := slices.BinarySearchFunc(all, log, Log.compare)
-	return numbersPerMilestone * k
+	return logID(idsPerMilestone * k)
 }

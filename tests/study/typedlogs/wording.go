@@ -6,7 +6,7 @@ import (
 	"dbdb/tests/sim/play"
 )
 
-// This file formats the servers and the ranges that the answers mention.
+// This file formats the servers, the entries and the ranges that the answers mention.
 
 // name returns the name of a server in scripts and answers. Server 0 is "n1".
 func name(server int) string { return fmt.Sprintf("n%d", server+1) }
