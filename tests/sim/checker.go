@@ -10,7 +10,8 @@ import (
 // and at the end of the run. The files checks_*.go hold the checks that it calls, by topic.
 //
 // A method whose name begins with "track" updates the checker's record of the cluster, and may check
-// the change too. Failures write an entry as index@term.
+// the change too. A check reports a violation with fail or one of its variants (see checks.go). A
+// failure writes an entry as index@term.
 
 // checker knows what no single server knows: what every disk must hold, even across crashes, and
 // every entry that was ever committed. It compares each server with this record after every step.
@@ -43,11 +44,11 @@ func newChecker(w *world) *checker {
 // lastCommitted returns the highest index that any server has committed.
 func (c *checker) lastCommitted() raft.Index { return raft.Index(len(c.committed)) }
 
-// checkStart checks that a server starts as a follower with exactly the state on its disk. It also
+// trackStart checks that a server starts as a follower with exactly the state on its disk. It also
 // creates the server's view.
-func (c *checker) checkStart(n *node) {
+func (c *checker) trackStart(n *node) {
 	st := n.replica.Raft().Status()
-	disk := &n.model.durable
+	disk := &n.diskModel.durable
 	matchesDisk := st.Term == disk.term && st.VotedFor == disk.votedFor && st.LastIndex == disk.last()
 	startsAtSnapshot := st.SnapshotIndex == disk.snapshot &&
 		st.CommitIndex == disk.snapshot &&
@@ -65,8 +66,9 @@ func (c *checker) checkStart(n *node) {
 	n.view.Status = st
 }
 
-// checkStep checks a server that has just handled an event, and then updates the server's view. In
-// the functions called from here, st is the new status and n.view.Status is still the previous status.
+// checkStep checks a server that has just handled an input, and then updates n.view, the checker's
+// copy of the server's state. In the functions called from here, st is the new status and
+// n.view.Status is still the previous status.
 func (c *checker) checkStep(n *node) {
 	if c.isStopped {
 		return
@@ -82,9 +84,9 @@ func (c *checker) checkStep(n *node) {
 	previousLast := v.log.last()
 	c.trackLog(n, &st)
 	if st.State == raft.Leader {
-		n.lastReadAsLeader = n.readsReceived // trackReadIndexReply must skip the reads so far.
+		n.lastReadAsLeader = n.readsReceived // A leader may confirm these reads itself (see coversRead).
 		if !v.ledTerm(st.Term) {
-			c.checkNewLeader(n, &st, previousLast)
+			c.trackNewLeader(n, &st, previousLast)
 		}
 		c.checkProgress(n, &st)
 	}
@@ -92,7 +94,7 @@ func (c *checker) checkStep(n *node) {
 		c.trackCommits(n, &st)
 	}
 	if st.LostEntries {
-		c.failInternal(noLostEntries, "%v reports that it lost entries; its disk holds %v", n, &n.model.durable)
+		c.failInternal(noLostEntries, "%v reports that it lost entries; its disk holds %v", n, &n.diskModel.durable)
 	}
 	c.checkRemovedServerQuiet(n, &st)
 	c.checkMemberMayCampaign(n, &st)
@@ -135,8 +137,8 @@ func (c *checker) checkEndOfRun() {
 		}
 		for _, e := range core.LogEntries(1, core.Status().CommitIndex) {
 			id := entryIDOf(e)
-			// A server whose fault never ends may have a disk that hangs.
-			missingOnDisk := !c.w.keepsFault(n) && id != n.model.durable.at(e.Index)
+			// The entry must be durable too, unless the server stays faulty: its disk may hang.
+			missingOnDisk := !c.w.staysFaulty(n) && id != n.diskModel.durable.at(e.Index)
 			if id != c.committed[e.Index-1].entryID || missingOnDisk {
 				fail(stateMachineSafety, "%v ends with another entry %v than was committed", n, e)
 			}
@@ -153,8 +155,8 @@ type view struct {
 	log diskState
 	// configurations lists the configurations in the copied log, the oldest first.
 	configurations []configurationAt
-	// touched is the part of the log that received entries may have changed since the last check.
-	touched indexRange
+	// received is the part of the log that incoming entries may have changed since the last check.
+	received indexRange
 	// applied is the index of the last command that was applied, or of the last snapshot restored.
 	applied raft.Index
 	// transferring is set while a leadership transfer is in progress.

@@ -8,10 +8,14 @@ import (
 
 // This file checks that a leader changes the cluster's members only when it may (thesis chapter 4). A
 // change that comes too early can break safety, or leave the cluster unable to commit for a while.
+//
+// These checks run before the new entry is added to n.view, the checker's copy of server n's state.
+// So the newest configuration in the view is the configuration that the entry changes.
 
 // checkChangeAllowed checks a configuration entry that a leader has created. The leader must first
 // have committed the previous configuration (thesis §4.1) and an entry of its own term (Ongaro,
-// raft-dev, 2015).
+// raft-dev, 2015). Without the second rule, the leaders of two terms could each change the same
+// configuration, and the majorities of the two results need not overlap.
 func (c *checker) checkChangeAllowed(n *node, e raft.Entry, conf raft.Configuration) {
 	core := n.replica.Raft()
 	if core.State() != raft.Leader || e.Term != core.Term() {
@@ -19,11 +23,13 @@ func (c *checker) checkChangeAllowed(n *node, e raft.Entry, conf raft.Configurat
 	}
 	v := &n.view
 	commit := core.Status().CommitIndex
-	if previous := newestConfiguration(v.configurations); previous.index > commit {
+	previous := newestConfiguration(v.configurations)
+	if previous.index > commit {
 		fail(oneChange, "%v appends a configuration at %v while the one at %d is not committed",
 			n, e, previous.index)
 	}
-	if v.log.at(commit).term != e.Term {
+	hasCommittedOwnEntry := v.log.at(commit).term == e.Term
+	if !hasCommittedOwnEntry {
 		fail(changeAfterOwnEntry, "%v appends a configuration at %v; it has committed %d@%d",
 			n, e, commit, v.log.at(commit).term)
 	}

@@ -20,10 +20,10 @@ var clientCases = []checkCase{
 		readAt(w, n, raft.ReadIndexReply{Index: 1})
 	}},
 	{"read index before a commit", readIndexCurrent, func(w *world, n *node) {
-		w.check.checkReadIndexReply(n, 2, raft.ReadIndexReply{Success: true, Index: 1})
+		w.checker.checkReadIndexReply(n, 2, raft.ReadIndexReply{Success: true, Index: 1})
 	}},
 	{"read index refused", noCheck, func(w *world, n *node) {
-		w.check.checkReadIndexReply(n, 2, raft.ReadIndexReply{})
+		w.checker.checkReadIndexReply(n, 2, raft.ReadIndexReply{})
 	}},
 	{"leader of the term asked", noCheck, func(w *world, n *node) {
 		askLeaderOf(w, n, 1)
@@ -33,11 +33,11 @@ var clientCases = []checkCase{
 	}},
 	{"write forgotten at step-down", resultsAtStepDown, func(w *world, n *node) {
 		addWaiter(w, n, &operation{kind: opSet})
-		w.check.checkWaiters(n)
+		w.checker.checkWaiters(n)
 	}},
 	{"read index forgotten at step-down", resultsAtStepDown, func(w *world, n *node) {
-		n.pendingReadIndexes = 1
-		w.check.checkWaiters(n)
+		n.process.pendingReadIndexes = 1
+		w.checker.checkWaiters(n)
 	}},
 	{"command committed twice, sent twice", noCheck, func(w *world, _ *node) {
 		commitTimes(w, sendTwice(w), 2)
@@ -59,19 +59,19 @@ var clientCases = []checkCase{
 		applyWithResults(w, n, op, kvstore.Result{Index: 2})
 	}},
 	{"write of a session repeated", noCheck, func(w *world, n *node) {
-		op := &operation{kind: opDel, key: "k", session: 1, seq: 1}
+		op := &operation{kind: opDel, key: "k", session: sessionTag{id: 1, seq: 1}}
 		applyWithResults(w, n, op, kvstore.Result{Index: 2}, kvstore.Result{Index: 2})
 	}},
 	{"write of a session takes effect twice", onceInSession, func(w *world, n *node) {
-		op := &operation{kind: opDel, key: "k", session: 1, seq: 1}
+		op := &operation{kind: opDel, key: "k", session: sessionTag{id: 1, seq: 1}}
 		applyWithResults(w, n, op, kvstore.Result{Index: 2}, kvstore.Result{Index: 3})
 	}},
 	{"session forgotten too early", onceInSession, func(w *world, n *node) {
-		op := &operation{kind: opDel, key: "k", session: 1, seq: 1}
+		op := &operation{kind: opDel, key: "k", session: sessionTag{id: 1, seq: 1}}
 		applyWithResults(w, n, op, kvstore.Result{Outcome: kvstore.UnknownSession})
 	}},
 	{"condition fails that holds", commandEffect, func(w *world, n *node) {
-		op := &operation{kind: opDel, key: "k", session: 1, seq: 1, conditional: true}
+		op := &operation{kind: opDel, key: "k", session: sessionTag{id: 1, seq: 1}, conditional: true}
 		applyWithResults(w, n, op, kvstore.Result{Outcome: kvstore.ConditionFailed})
 	}},
 	{"reads before and after a write", noCheck, func(w *world, _ *node) {
@@ -91,7 +91,7 @@ var clientCases = []checkCase{
 // addWaiter has a client wait for n to answer op.
 func addWaiter(w *world, n *node, op *operation) {
 	op.node = n
-	w.clients.open[n.place] = append(w.clients.open[n.place], op)
+	w.clients.pending[n.place] = append(w.clients.pending[n.place], op)
 }
 
 // readAt has n apply entry 1 as a follower of n2. A read at n then gets rep as its read index, and is
@@ -100,16 +100,16 @@ func readAt(w *world, n *node, rep raft.ReadIndexReply) {
 	heartbeat := raft.AppendEntriesArgs{Term: 2, LeaderID: "n2", PrevLogIndex: 1, PrevLogTerm: 1, LeaderCommit: 1}
 	n.replica.AppendEntries(heartbeat, func(raft.AppendEntriesReply) {})
 	n.replica.Flush()
-	addWaiter(w, n, &operation{kind: opGet, readNumber: 1})
-	onReply := w.check.trackReadIndexReply(n, "n2", func(raft.ReadIndexReply, error) {})
+	addWaiter(w, n, &operation{kind: opGet, read: readProgress{number: 1}})
+	onReply := w.checker.trackReadIndexReply(n, "n2", func(raft.ReadIndexReply, error) {})
 	onReply(rep, nil)
-	w.check.checkWaiters(n)
+	w.checker.checkWaiters(n)
 }
 
 // askLeaderOf lets n1, which is in term 1, ask the leader of this term for a read index.
 func askLeaderOf(w *world, n *node, term raft.Term) {
-	w.check.leaders[term] = "n2"
-	w.check.checkReadIndexRequest(n, "n2")
+	w.checker.leaders[term] = "n2"
+	w.checker.checkReadIndexRequest(n, "n2")
 }
 
 // sendTwice sends one command to two servers, and returns the second attempt.
@@ -134,8 +134,8 @@ func applyWithResults(w *world, n *node, op *operation, results ...kvstore.Resul
 	c.recordSend(op)
 	for k, r := range results {
 		i := raft.Index(k + 2)
-		c.effects = append(c.effects, effect{index: i, op: op})
-		w.check.checkCommandResult(n, i, c.commands[op.sum], keyState{}, r)
+		c.ledger.commits = append(c.ledger.commits, commit{index: i, op: op})
+		w.checker.checkCommandResult(n, i, c.ledger.commands[op.sum], keyState{}, r)
 	}
 }
 
@@ -143,7 +143,8 @@ func applyWithResults(w *world, n *node, op *operation, results ...kvstore.Resul
 // during the first read, and before the second read begins.
 func answerReads(w *world, first, second string) {
 	c := w.clients
-	c.effects = []effect{{index: 2, op: &operation{kind: opSet, key: "k", value: "new"}, at: 10, changed: true}}
+	write := &operation{kind: opSet, key: "k", value: "new"}
+	c.ledger.commits = []commit{{index: 2, op: write, at: 10, changedStore: true}}
 	c.history = []*operation{
 		{kind: opGet, key: "k", value: first, calledAt: 5, returnedAt: 15, outcome: outcomeDone},
 		{kind: opGet, key: "k", value: second, calledAt: 20, returnedAt: 25, outcome: outcomeDone},

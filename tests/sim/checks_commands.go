@@ -23,20 +23,21 @@ func (n *node) stateOfKey(key string) keyState {
 }
 
 // checkCommandResult checks the effect and the result of the command that server n has just applied at
-// index i. The argument before is the state of the command's key before the command was applied.
+// index i, and records both in the clients' ledger. The argument before is the state of the command's
+// key before the command was applied.
 func (c *checker) checkCommandResult(n *node, i raft.Index, cmd *command, before keyState, result kvstore.Result) {
 	clients := c.w.clients
 	op := cmd.op
-	earlier, appliedElsewhere := clients.results[i]
+	earlier, appliedElsewhere := clients.ledger.results[i]
 	if appliedElsewhere && earlier != result {
 		fail(stateMachineSafety, "%v applies %q at %d: %s; on another server: %s",
 			n, op, i, outcomeText(result), outcomeText(earlier))
 	}
-	clients.results[i] = result
+	clients.ledger.results[i] = result
 
-	// A repeated write gets the result of its first execution, and so an earlier index than i.
+	// A retry of an executed write gets the result of that execution, and so an earlier index than i.
 	executedHere := kvstore.Result{Outcome: kvstore.Done, Index: i}
-	changesKey := op.kind != opOpen && result == executedHere
+	changesKey := op.kind != opOpenSession && result == executedHere
 	want := before
 	if changesKey {
 		want = keyStateAfter(op, i)
@@ -53,23 +54,23 @@ func (c *checker) checkCommandResult(n *node, i raft.Index, cmd *command, before
 		// The store looks at the idempotency key only if the write's session lets the write through.
 		rejectedBySession := result.Outcome == kvstore.UnknownSession || result.Outcome == kvstore.Superseded
 		isNewInSession := cmd.result == nil && !rejectedBySession
-		passesSession := op.session == 0 || isNewInSession
+		passesSession := op.session.id == 0 || isNewInSession
 		if !appliedElsewhere && passesSession {
-			clients.checkKeyed(op, i, before, result)
+			clients.trackKeyedResult(op, i, before, result)
 		}
-		n.markKeyed(op.keyed, result)
+		n.countKeyedResult(op.keyed, result)
 	}
 	checkOutcomePossible(op, i, result)
-	if op.session != 0 {
+	if op.session.id != 0 {
 		c.checkOnceInSession(cmd, i, before, result)
 	}
 
-	// Every server applies the entry, but the clients' record must count its effect only once.
-	if op.expiry && !clients.effectAt(i).changed {
+	// Every server applies the entry, but only the first may set the time at which the key expired.
+	if op.isExpiry && !clients.commitAt(i).changedStore {
 		clients.recordExpiry(op, changesKey)
 	}
 	if changesKey {
-		clients.effectAt(i).changed = true
+		clients.commitAt(i).changedStore = true
 	}
 }
 
@@ -90,13 +91,13 @@ func (op *operation) conditionHolds(key keyState) bool {
 
 // checkOutcomePossible checks that this kind of command can have this kind of result.
 func checkOutcomePossible(op *operation, i raft.Index, result kvstore.Result) {
-	// A plain write has no condition, and no reason to be rejected.
-	mustSucceed := op.session == 0 && !op.expiry && op.keyed == nil
+	// Only the writes of sessions, keyed writes and expiries can have a condition, or be rejected.
+	mustSucceed := op.session.id == 0 && !op.isExpiry && op.keyed == nil
 	needsIdempotencyKey := result.Replayed || result.Outcome == kvstore.StalePosition
 	switch {
 	case result.Outcome == kvstore.Refused:
 		fail(commandEffect, "the command at %d was refused", i)
-	case op.kind == opOpen && result.Index != i:
+	case op.kind == opOpenSession && result.Index != i:
 		fail(commandEffect, "the session of %d has the id %d", i, result.Index)
 	case needsIdempotencyKey && op.keyed == nil:
 		fail(commandEffect, "the command at %d has no idempotency key, but the result %v", i, outcomeText(result))
@@ -106,14 +107,15 @@ func checkOutcomePossible(op *operation, i raft.Index, result kvstore.Result) {
 }
 
 // checkOnceInSession checks that a write in a session takes effect at most once. If the log holds
-// several copies of the write, each later copy must get the result of the first (§8, thesis §6.3).
+// several copies of the write, each later copy must get the result of the first (§8, thesis §6.3). That
+// first result is recorded in cmd.
 func (c *checker) checkOnceInSession(cmd *command, i raft.Index, before keyState, result kvstore.Result) {
 	op := cmd.op
 	// A script, unlike a random client, may name a session that was never opened.
-	if c.w.stage != nil && !c.w.clients.openedBefore(op.session, i) {
+	if c.w.stage != nil && !c.w.clients.openedBefore(op.session.id, i) {
 		if result.Outcome != kvstore.UnknownSession {
 			fail(onceInSession, "session %d was not opened before %d, but its write has the result %v",
-				op.session, i, outcomeText(result))
+				op.session.id, i, outcomeText(result))
 		}
 		return
 	}
@@ -122,9 +124,9 @@ func (c *checker) checkOnceInSession(cmd *command, i raft.Index, before keyState
 	}
 	if result.Outcome == kvstore.UnknownSession {
 		// The store evicts a session only when it has too many.
-		if c.w.clients.openings <= kvstore.MaxSessions {
+		if c.w.clients.ledger.sessionsOpened <= kvstore.MaxSessions {
 			fail(onceInSession, "session %d is unknown at %d, after %d openings",
-				op.session, i, c.w.clients.openings)
+				op.session.id, i, c.w.clients.ledger.sessionsOpened)
 		}
 		return
 	}

@@ -4,6 +4,9 @@ import "dbdb/raft"
 
 // This file checks the entries that a server commits and applies, and keeps the checker's list of
 // committed entries. State Machine Safety holds if every server agrees with that list.
+//
+// n.view is the checker's copy of server n's state. While trackCommits runs, the view already has the
+// log after the server's latest step, but still has the status from before the step.
 
 // commitment is a committed entry.
 type commitment struct {
@@ -35,7 +38,8 @@ func (c *checker) trackFirstCommit(n *node, st *raft.Status, i raft.Index, e ent
 	if before.State != raft.Leader && st.State != raft.Leader {
 		fail(leaderCommitsFirst, "%v, %v, commits %d@%d", n, st.State, i, e.term)
 	}
-	if !c.durableOnQuorum(before.Configuration, i, e) && !c.durableOnQuorum(st.Configuration, i, e) {
+	isDurable := c.durableOnQuorum(before.Configuration, i, e) || c.durableOnQuorum(st.Configuration, i, e)
+	if !isDurable {
 		c.failInternal(committedDurable, "%v commits %d@%d, which no majority has on its disks", n, i, e.term)
 	}
 
@@ -53,7 +57,7 @@ func (c *checker) trackFirstCommit(n *node, st *raft.Status, i raft.Index, e ent
 func (c *checker) durableOnQuorum(conf raft.Configuration, i raft.Index, e entryID) bool {
 	holders := 0
 	for _, m := range conf.Members {
-		if m.Role == raft.Voter && c.w.find(m.ID).model.durable.at(i) == e {
+		if m.Role == raft.Voter && c.w.find(m.ID).diskModel.durable.at(i) == e {
 			holders++
 		}
 	}
@@ -68,9 +72,9 @@ func (c *checker) mustKeep(i raft.Index, e entryID, term raft.Term) bool {
 	return e == committed.entryID && term >= committed.inTerm
 }
 
-// checkApply checks a command that a server is about to apply. A state machine must get exactly the
-// committed commands, each once, in log order.
-func (c *checker) checkApply(n *node, i raft.Index, cmd []byte) {
+// trackApply checks a command that a server is about to apply, and records it in the server's view. A
+// state machine must get exactly the committed commands, each once, in log order.
+func (c *checker) trackApply(n *node, i raft.Index, cmd []byte) {
 	if i > n.view.CommitIndex {
 		c.checkStep(n) // The server may have committed the entry since the last check.
 	}

@@ -28,9 +28,9 @@ type diskModel struct {
 	votes map[raft.Term]raft.NodeID
 }
 
-// checkSubmittedSave checks a Save that the core submits to the disk.
-func (c *checker) checkSubmittedSave(n *node, s raft.Save) {
-	model := &n.model
+// trackSubmittedSave checks a Save that the core submits to the disk, and adds the Save to the model.
+func (c *checker) trackSubmittedSave(n *node, s raft.Save) {
+	model := &n.diskModel
 	if s.Seq != model.seq+1 {
 		fail(savesNumbered, "%v submits Save %d after %d", n, s.Seq, model.seq)
 	}
@@ -56,7 +56,7 @@ func (c *checker) checkFlush(n *node) {
 	if c.isStopped {
 		return
 	}
-	submitted := &n.model.submitted
+	submitted := &n.diskModel.submitted
 	v := &n.view
 	sameVote := submitted.term == v.Term && submitted.votedFor == v.VotedFor
 	sameLastEntry := submitted.last() == v.LastIndex && submitted.at(v.LastIndex) == v.log.at(v.LastIndex)
@@ -64,9 +64,10 @@ func (c *checker) checkFlush(n *node) {
 		fail(allStateSaved, "%v is in term %d, vote %q, log to %d@%d; its Saves hold only %v", n,
 			v.Term, v.VotedFor, v.LastIndex, v.log.at(v.LastIndex).term, submitted)
 	}
-	if n.failed == nil { // A server whose disk has failed is about to exit.
+	if n.process.diskError == nil { // A server whose disk has failed is about to exit, and owes nobody anything.
 		c.checkTransportKnows(n)
 		c.checkRemovedLeaderStepsDown(n)
+		c.w.clients.forgetResponded(n)
 		c.checkWaiters(n)
 	}
 }
@@ -86,7 +87,7 @@ func isDiskError(err error) bool {
 
 // trackDurableSave checks a Save that has become durable, and adds the Save to the model of the disk.
 func (c *checker) trackDurableSave(n *node, s raft.Save) {
-	disk := &n.model.durable
+	disk := &n.diskModel.durable
 	if s.Term < disk.term {
 		fail(durableTermRises, "%v: %d after %d", n, s.Term, disk.term)
 	}
@@ -105,20 +106,22 @@ func (c *checker) trackDurableSave(n *node, s raft.Save) {
 // trackDurableVote records a vote that has reached a server's disk. The disk must never have held
 // another vote in that term, even before a crash.
 func (c *checker) trackDurableVote(n *node, term raft.Term, candidate raft.NodeID) {
-	if n.model.votes == nil {
-		n.model.votes = map[raft.Term]raft.NodeID{}
+	if n.diskModel.votes == nil {
+		n.diskModel.votes = map[raft.Term]raft.NodeID{}
 	}
-	before, voted := n.model.votes[term]
+	before, voted := n.diskModel.votes[term]
 	if voted && before != candidate {
 		c.failInternal(oneVote, "%v's disk holds a vote for %s in term %d; it held one for %s",
 			n, candidate, term, before)
 	}
-	n.model.votes[term] = candidate
+	n.diskModel.votes[term] = candidate
 }
 
-// checkDiskKeepsCommitted checks that a Save removes no committed entry from a server's disk.
+// checkDiskKeepsCommitted checks that a Save removes no committed entry from a server's disk. A Save
+// removes entries in two ways. It may truncate the log, or it may bring a snapshot whose last entry
+// is not in the log, which discards the whole log (Figure 13, rule 7).
 func (c *checker) checkDiskKeepsCommitted(n *node, s raft.Save) {
-	disk := &n.model.durable
+	disk := &n.diskModel.durable
 	lastToCheck := min(disk.last(), c.lastCommitted())
 	if s.TruncateFrom > 0 {
 		for i := s.TruncateFrom; i <= lastToCheck; i++ {

@@ -8,21 +8,23 @@ import (
 // This file checks the results of keyed writes, which are writes with an idempotency key.
 //
 // The store replays the result of a write that it remembers. It remembers only the latest executions,
-// and the floor is the index of the newest execution that it has evicted. A write may carry a
-// position, which is an index that was committed before its first attempt. If the position is below
-// the floor, the store may have executed and forgotten the write, so it must reject the write.
+// and evicts the others. The floor is the index of the newest execution that it has evicted. A write
+// may carry a position, which is an index that was committed before its first attempt. If the position
+// is below the floor, the store may have executed and forgotten the write, so it must reject the write.
 
-// checkKeyed checks the result of the keyed write at index i. It runs once per entry, in log order,
-// except for entries that a session has already rejected or deduplicated. It derives the expected
-// result from its own list of executions, and shares no code with the store.
-func (c *clients) checkKeyed(op *operation, i raft.Index, before keyState, result kvstore.Result) {
+// trackKeyedResult checks the result of the keyed write at index i, and records the write's execution
+// if there was one. The argument before is the state of the write's key before index i.
+//
+// It runs once per entry, in log order, except for entries that a session has already rejected or
+// deduplicated. It derives the expected result from its own list of executions, and shares no code
+// with the store.
+func (cs *clients) trackKeyedResult(op *operation, i raft.Index, before keyState, result kvstore.Result) {
 	write := op.keyed
-	marks := c.w.marks
-	// The store remembers only the latest executions, as many as fit in its window.
-	evicted := max(0, len(c.executions)-c.w.profile.window)
+	marks := cs.w.marks // The marks only count which cases a run has reached.
+	evicted := max(0, len(cs.keyed.executions)-cs.w.profile.rememberedKeyed)
 	var floor raft.Index
 	if evicted > 0 {
-		floor = c.executions[evicted-1]
+		floor = cs.keyed.executions[evicted-1]
 	}
 	executed := !result.Replayed && result.Outcome != kvstore.StalePosition
 	executedBefore := write.ordinal > 0
@@ -32,7 +34,7 @@ func (c *clients) checkKeyed(op *operation, i raft.Index, before keyState, resul
 	}
 
 	want := kvstore.Result{Outcome: kvstore.Done, Index: i}
-	remembered := write.ordinal > evicted
+	remembered := write.ordinal > evicted // The store evicts executions in their order.
 	switch {
 	case remembered:
 		want = write.result
@@ -55,9 +57,9 @@ func (c *clients) checkKeyed(op *operation, i raft.Index, before keyState, resul
 	}
 
 	if executed {
-		c.executions = append(c.executions, i)
+		cs.keyed.executions = append(cs.keyed.executions, i)
 		write.index = i
-		write.ordinal = len(c.executions)
+		write.ordinal = len(cs.keyed.executions)
 		write.result = result
 	}
 }
@@ -66,14 +68,14 @@ func (c *clients) checkKeyed(op *operation, i raft.Index, before keyState, resul
 // operation. The write's only execution must lie between the first attempt and the final result,
 // and must have produced that result. A write with an unknown outcome is not checked, because it
 // may be executed at any later time, or never.
-func (c *clients) checkKeyedLinearizable() {
-	for _, write := range c.keyed {
+func (cs *clients) checkKeyedLinearizable() {
+	for _, write := range cs.keyed.writes {
 		outcomeUnknown := write.returnedAt == 0 || write.final.Outcome == kvstore.StalePosition
 		if !write.request.HasPosition || outcomeUnknown {
 			continue
 		}
-		e := c.effectAt(write.index)
-		executedInTime := e != nil && write.calledAt <= e.at && e.at <= write.returnedAt
+		commit := cs.commitAt(write.index)
+		executedInTime := commit != nil && write.calledAt <= commit.at && commit.at <= write.returnedAt
 		if !executedInTime || write.final != write.result {
 			fail(linearizability, "%s ends in %v, which its execution at %d with %v does not explain",
 				write.name, write.final, write.index, write.result)
@@ -81,13 +83,13 @@ func (c *clients) checkKeyedLinearizable() {
 	}
 }
 
-// markKeyed records the coverage marks that depend on which server applies a keyed write.
-func (n *node) markKeyed(write *keyedWrite, result kvstore.Result) {
+// countKeyedResult records the coverage marks that depend on which server applies a keyed write.
+func (n *node) countKeyedResult(write *keyedWrite, result kvstore.Result) {
 	if result.Replayed {
 		switch {
-		case write.index <= n.loadedIndex:
+		case write.index <= n.process.loadedIndex:
 			n.w.marks.hit(markReplayedAfterRestart)
-		case write.index <= n.installedIndex:
+		case write.index <= n.process.installedIndex:
 			n.w.marks.hit(markReplayedAfterInstall)
 		}
 	}

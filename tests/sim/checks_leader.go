@@ -6,29 +6,32 @@ import "dbdb/raft"
 // it transfers its leadership (thesis §3.10).
 //
 // Where a function has the argument st, that is the server's status after its latest step, and
-// n.view still has the status from before the step.
+// n.view, the checker's copy of the server's state, still has the status from before the step.
+// n.diskModel is the checker's model of the server's disk.
 
-// checkNewLeader checks a server that became leader in this step. Above all, a term may have only one
-// leader (Election Safety). previousLast is the last index of the server's log before the step.
-func (c *checker) checkNewLeader(n *node, st *raft.Status, previousLast raft.Index) {
+// trackNewLeader checks and records a server that became leader in this step, and tells the scenarios
+// about it. Above all, a term may have only one leader (Election Safety). previousLast is the last
+// index of the server's log before the step.
+func (c *checker) trackNewLeader(n *node, st *raft.Status, previousLast raft.Index) {
 	if other, known := c.leaders[st.Term]; known {
 		fail(electionSafety, "%v leads term %d, which %s has led", n, st.Term, other)
 	}
 	c.leaders[st.Term] = n.id
-	disk := &n.model.durable
+	disk := &n.diskModel.durable
 	if disk.term != st.Term || disk.votedFor != n.id {
 		c.failInternal(leaderVoteDurable, "%v leads term %d; its disk holds %v", n, st.Term, disk)
 	}
 	c.checkElectedByQuorum(n, st)
 	c.checkLeaderCompleteness(n, st)
 	c.checkQuorumsOverlap(n, st)
+
 	if previousLast > c.lastCommitted() {
 		c.w.marks.hit(markUncommittedTail)
 	}
 	if !st.Configuration.IsVoter(n.id) && c.isMember(n.id) {
 		c.w.marks.hit(markLearnerElected)
 	}
-	n.electedSinceFlush = true
+	n.process.electedSinceFlush = true
 	c.w.onElected(n)
 }
 
@@ -43,14 +46,15 @@ func (c *checker) checkElectedByQuorum(n *node, st *raft.Status) {
 		if m.Role != raft.Voter {
 			continue
 		}
-		voter := &c.w.find(m.ID).model
+		voter := &c.w.find(m.ID).diskModel
 		vote := voter.votes[st.Term]
 		skippedTerm := vote == "" && voter.durable.term > st.Term
 		if vote == n.id || skippedTerm {
 			votes++
 		}
 	}
-	if votes < conf.Voters()/2+1 {
+	majority := conf.Voters()/2 + 1
+	if votes < majority {
 		c.failInternal(electionSafety, "%v leads term %d with %d durable votes of %d voters",
 			n, st.Term, votes, conf.Voters())
 	}
@@ -70,7 +74,8 @@ func (c *checker) checkLeaderCompleteness(n *node, st *raft.Status) {
 }
 
 // checkProgress checks a leader's nextIndex and matchIndex for each follower. nextIndex must lie
-// between matchIndex and the index after the log. matchIndex must not fall, and must be true.
+// between matchIndex and the index after the log. matchIndex must not fall, and the follower must
+// really have the entry at matchIndex.
 func (c *checker) checkProgress(n *node, st *raft.Status) {
 	v := &n.view
 	for k := range st.Peers {
@@ -96,10 +101,10 @@ func (c *checker) checkProgress(n *node, st *raft.Status) {
 }
 
 // findProgress returns the status of the follower with this ID, or the zero value if there is none.
-// It tries followers[hint] first, because the list rarely changes between two steps.
-func findProgress(followers []raft.PeerStatus, hint int, id raft.NodeID) raft.PeerStatus {
-	if hint < len(followers) && followers[hint].ID == id {
-		return followers[hint]
+// It tries followers[likely] first, because the list rarely changes between two steps.
+func findProgress(followers []raft.PeerStatus, likely int, id raft.NodeID) raft.PeerStatus {
+	if likely < len(followers) && followers[likely].ID == id {
+		return followers[likely]
 	}
 	for _, p := range followers {
 		if p.ID == id {
@@ -110,9 +115,10 @@ func findProgress(followers []raft.PeerStatus, hint int, id raft.NodeID) raft.Pe
 }
 
 // checkMatchIndexDurable checks that a follower's disk holds the entry at the leader's matchIndex.
-// A follower with a newer durable term is exempt, because it may have truncated the entry since.
+// The follower's disk must also have reached the leader's term. A follower with a newer durable term
+// is exempt, because it may have truncated the entry since.
 func (c *checker) checkMatchIndexDurable(n *node, st *raft.Status, p *raft.PeerStatus) {
-	disk := &c.w.find(p.ID).model.durable
+	disk := &c.w.find(p.ID).diskModel.durable
 	if disk.term > st.Term {
 		return
 	}
@@ -135,9 +141,10 @@ func (c *checker) checkTimeoutNow(n, target *node, a raft.TimeoutNowArgs) {
 func (c *checker) checkTransferTargetHasLog(n, target *node, term raft.Term) {
 	last := n.view.log.last()
 	lastEntry := n.view.log.at(last)
-	disk := &target.model.durable
+	disk := &target.diskModel.durable
 	mayHaveTruncated := disk.term > term // A later leader may have overwritten the target's log.
-	if disk.at(last) != lastEntry && !mayHaveTruncated && !c.promisesOnly {
+	lacksEntry := disk.at(last) != lastEntry && !mayHaveTruncated
+	if lacksEntry && !c.promisesOnly { // This rule is internal, and not one of Raft's promises.
 		failProgress(transferTargetHasLog, "%v asks %v to take over at %d@%d; its disk holds %v",
 			n, target, last, lastEntry.term, disk)
 	}

@@ -17,9 +17,9 @@ import (
 func (c *checker) trackLog(n *node, st *raft.Status) {
 	v := &n.view
 	firstChanged := v.log.last() + 1
-	if v.touched != (indexRange{}) {
+	if v.received != (indexRange{}) {
 		firstChanged = min(firstChanged, c.firstDifference(n, st))
-		v.touched = indexRange{}
+		v.received = indexRange{}
 	}
 	if firstChanged > st.LastIndex+1 {
 		// The log has become shorter, although the server has received no entries.
@@ -38,14 +38,15 @@ func (c *checker) trackLog(n *node, st *raft.Status) {
 
 // firstDifference returns the first index at which a server's log differs from the checker's copy.
 // If either log is a prefix of the other, it returns the index after the prefix. It searches only the
-// touched range, or from that range to the end if the log has become shorter.
+// range in which the server has received entries. If the log has become shorter, it searches from the
+// start of that range to the end of the log.
 func (c *checker) firstDifference(n *node, st *raft.Status) raft.Index {
 	v := &n.view
-	to := min(v.touched.to, v.log.last(), st.LastIndex)
+	to := min(v.received.to, v.log.last(), st.LastIndex)
 	if st.LastIndex < v.log.last() {
 		to = st.LastIndex
 	}
-	for _, e := range n.replica.Raft().LogEntries(v.touched.from, to) {
+	for _, e := range n.replica.Raft().LogEntries(v.received.from, to) {
 		if v.log.at(e.Index).term != e.Term {
 			return e.Index
 		}
@@ -96,7 +97,8 @@ func (c *checker) trackAppend(n *node, e raft.Entry) {
 		// A leader that transfers its leadership must accept no commands, so that the target can
 		// catch up (thesis §3.10).
 		transfersThroughout := v.transferring && n.replica.Raft().Transferring()
-		if transfersThroughout && e.Term == v.Term {
+		isOwnEntry := e.Term == v.Term
+		if transfersThroughout && isOwnEntry {
 			failProgress(noCommandsDuringTransfer, "%v takes %v while it hands over", n, e)
 		}
 	}
@@ -134,9 +136,9 @@ type entryVariant struct {
 // may overwrite its log, so the next call of trackLog compares that range.
 func (c *checker) trackReceivedEntries(n *node, from, to raft.Index) {
 	v := &n.view
-	if v.touched == (indexRange{}) {
-		v.touched = indexRange{from: from, to: to}
+	if v.received == (indexRange{}) {
+		v.received = indexRange{from: from, to: to}
 		return
 	}
-	v.touched = indexRange{from: min(v.touched.from, from), to: max(v.touched.to, to)}
+	v.received = indexRange{from: min(v.received.from, from), to: max(v.received.to, to)}
 }

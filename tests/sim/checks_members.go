@@ -8,7 +8,8 @@ import (
 
 // This file follows the configurations that servers append and commit, and checks that the majorities
 // of successive configurations overlap (thesis chapter 4). Otherwise two leaders could be elected in
-// one term. checks_changes.go checks when a leader may begin a change.
+// one term. It also checks that a server and its transport use the right configuration.
+// checks_changes.go checks when a leader may begin a change.
 
 // trackConfiguration checks a configuration entry that a server has appended, and adds it to the
 // server's view. Consecutive configurations may differ by only one server, so that their
@@ -41,15 +42,20 @@ func (c *checker) trackCommittedConfiguration(n *node, i raft.Index) {
 			fail(configurationRules, "the configuration at %d differs by more than one server from the one at %d",
 				i, previous.index)
 		}
-		for _, m := range conf.Members {
-			hasMember := func(old configurationAt) bool { return old.has(m.ID) }
-			wasEverMember := slices.ContainsFunc(c.configurations, hasMember)
-			if wasEverMember && !previous.has(m.ID) {
-				c.w.marks.hit(markReAdded)
-			}
-		}
+		c.countReAddedMembers(conf)
 	}
 	c.configurations = append(c.configurations, conf)
+}
+
+// countReAddedMembers hits a coverage mark for each server that was removed, and that conf adds again.
+func (c *checker) countReAddedMembers(conf configurationAt) {
+	for _, m := range conf.Members {
+		hasMember := func(old configurationAt) bool { return old.has(m.ID) }
+		wasEverMember := slices.ContainsFunc(c.configurations, hasMember)
+		if wasEverMember && !c.isMember(m.ID) {
+			c.w.marks.hit(markReAdded)
+		}
+	}
 }
 
 // checkQuorumsOverlap compares a new leader's configuration with the newest configuration that was
@@ -62,7 +68,8 @@ func (c *checker) trackCommittedConfiguration(n *node, i raft.Index) {
 func (c *checker) checkQuorumsOverlap(n *node, st *raft.Status) {
 	for _, conf := range slices.Backward(c.configurations) {
 		// A configuration at index 0 has no entry, and precedes all terms (see StageOptions.BareLogs).
-		if conf.index > 0 && c.committed[conf.index-1].inTerm >= st.Term {
+		committedEarlier := conf.index == 0 || c.committed[conf.index-1].inTerm < st.Term
+		if !committedEarlier {
 			continue
 		}
 		if canBeDisjoint(conf.Configuration, st.Configuration) {
@@ -125,18 +132,18 @@ func (c *checker) checkConfigurationInUse(n *node, st *raft.Status) {
 // These peers are the members and, on a leader, any server that is being removed.
 func (c *checker) checkTransportKnows(n *node) {
 	contacts := n.replica.Raft().Contacts()
-	if !slices.Equal(n.contacts.Members, contacts.Members) {
-		failProgress(transportKnows, "%v may call %v; its transport was told %v", n, contacts, n.contacts)
+	if !slices.Equal(n.process.contacts.Members, contacts.Members) {
+		failProgress(transportKnows, "%v may call %v; its transport was told %v", n, contacts, n.process.contacts)
 	}
 	for _, m := range n.view.Configuration.Members {
-		if told, found := n.contacts.Member(m.ID); !found || told != m {
+		if told, found := n.process.contacts.Member(m.ID); !found || told != m {
 			failProgress(transportKnows, "%v uses %v; its transport was told %v",
-				n, n.view.Configuration, n.contacts)
+				n, n.view.Configuration, n.process.contacts)
 		}
 	}
 	for _, p := range n.view.Peers {
-		if _, found := n.contacts.Member(p.ID); !found {
-			failProgress(transportKnows, "%v sends to %s; its transport was told %v", n, p.ID, n.contacts)
+		if _, found := n.process.contacts.Member(p.ID); !found {
+			failProgress(transportKnows, "%v sends to %s; its transport was told %v", n, p.ID, n.process.contacts)
 		}
 	}
 }

@@ -30,10 +30,10 @@ var memberCases = []checkCase{
 	}},
 	{"removed leader leaves early", removedLeaderWaits, func(w *world, n *node) {
 		const removedAt, commitIndex = 3, 2
-		w.check.checkRemovedLeaderWaited(n, removedAt, commitIndex)
+		w.checker.checkRemovedLeaderWaited(n, removedAt, commitIndex)
 	}},
 	{"removed server campaigns", removedServerQuiet, func(w *world, n *node) {
-		w.check.checkRemovedServerQuiet(n, &raft.Status{State: raft.PreCandidate, RemovedAt: 3})
+		w.checker.checkRemovedServerQuiet(n, &raft.Status{State: raft.PreCandidate, RemovedAt: 3})
 	}},
 	{"learner votes before it catches up", learnerCatchesUp, func(w *world, n *node) {
 		promoteAddedAt(w, n, 1)
@@ -42,21 +42,21 @@ var memberCases = []checkCase{
 		promoteAddedAt(w, n, 0)
 	}},
 	{"member believes an old removal", memberMayCampaign, func(w *world, n *node) {
-		n.view.log = n.model.durable.clone()
+		n.view.log = n.diskModel.durable.clone()
 		believeOldRemoval(w, n)
 	}},
 	{"member has not heard that it was added again", noCheck, believeOldRemoval},
 	{"transfer to a server without the whole log", transferTargetHasLog, func(w *world, n *node) {
-		n.view.log = n.model.durable.clone()
-		w.check.checkTransferTargetHasLog(n, w.nodes[1], 2)
+		n.view.log = n.diskModel.durable.clone()
+		w.checker.checkTransferTargetHasLog(n, w.nodes[1], 2)
 	}},
 	{"two servers change at once", configurationRules, func(w *world, n *node) {
 		n.view.configurations = append(n.view.configurations, configurationAt{2, voters("n3")})
-		w.check.trackCommittedConfiguration(n, 2)
+		w.checker.trackCommittedConfiguration(n, 2)
 	}},
 	{"one server replaces another", configurationRules, func(w *world, n *node) {
 		n.view.configurations = append(n.view.configurations, configurationAt{2, voters("n1", "n2", "n4")})
-		w.check.trackCommittedConfiguration(n, 2)
+		w.checker.trackCommittedConfiguration(n, 2)
 	}},
 }
 
@@ -70,7 +70,7 @@ func voters(ids ...raft.NodeID) (c raft.Configuration) {
 
 // leadWith makes n the leader of a term, with a configuration of these voters.
 func leadWith(w *world, n *node, term raft.Term, ids ...raft.NodeID) {
-	w.check.checkQuorumsOverlap(n, &raft.Status{Term: term, Configuration: voters(ids...)})
+	w.checker.checkQuorumsOverlap(n, &raft.Status{Term: term, Configuration: voters(ids...)})
 }
 
 // leadWithoutVote makes n the leader of a term, with entry 2@2 committed, although the configuration at
@@ -79,9 +79,9 @@ func leadWithoutVote(w *world, n *node, removedAt raft.Index, term raft.Term) {
 	n.view.State = raft.Leader
 	n.view.Term = term
 	n.view.CommitIndex = 2
-	n.view.log = n.model.durable.clone()
+	n.view.log = n.diskModel.durable.clone()
 	n.view.configurations = append(n.view.configurations, configurationAt{removedAt, voters("n2", "n3")})
-	w.check.checkRemovedLeaderStepsDown(n)
+	w.checker.checkRemovedLeaderStepsDown(n)
 }
 
 // promoteAddedAt makes the learner n2 a voter. It was added at this index, and has acknowledged no
@@ -90,11 +90,11 @@ func promoteAddedAt(w *world, n *node, addedAt raft.Index) {
 	c := voters("n1", "n2")
 	c.Members[1].Role = raft.Learner
 	n.view.configurations = []configurationAt{{addedAt, c}}
-	w.check.checkLearnerCaughtUp(n, raft.Entry{Index: 9}, voters("n1", "n2"))
+	w.checker.checkLearnerCaughtUp(n, raft.Entry{Index: 9}, voters("n1", "n2"))
 }
 
 // believeOldRemoval has n believe that it was removed at index 1, although index 2 has added it again.
 func believeOldRemoval(w *world, n *node) {
-	w.check.configurations = []configurationAt{{1, voters("n2", "n3")}, {2, voters("n1", "n2", "n3")}}
-	w.check.checkMemberMayCampaign(n, &raft.Status{RemovedAt: 1})
+	w.checker.configurations = []configurationAt{{1, voters("n2", "n3")}, {2, voters("n1", "n2", "n3")}}
+	w.checker.checkMemberMayCampaign(n, &raft.Status{RemovedAt: 1})
 }

@@ -4,22 +4,24 @@ import "dbdb/raft"
 
 // This file checks the messages of Figure 2 as a server sends them. Persistent state must be "updated
 // on stable storage before responding to RPCs", or a crash could make a server take back its word.
-// So each check compares a message with n.model.durable, the checker's model of the sender's disk.
+// So each check compares a message with n.diskModel.durable, the checker's model of the sender's disk.
+// These rules are internal: a script can turn them off to show what then goes wrong (see failInternal).
 
 // checkRequestVote checks that a candidate requests votes only after its own vote is durable. A
 // pre-vote changes no persistent state, so it is exempt.
 func (c *checker) checkRequestVote(n *node, a raft.RequestVoteArgs) {
-	if !a.PreVote && !n.model.voteIsDurable(a.Term, n.id) {
+	if !a.PreVote && !n.diskModel.voteIsDurable(a.Term, n.id) {
 		c.failInternal(durableBeforeSent, "%v asks for votes in term %d; its disk holds %v",
-			n, a.Term, &n.model.durable)
+			n, a.Term, &n.diskModel.durable)
 	}
 }
 
 // checkRequestVoteReply checks that a server sends its vote only after the vote is durable.
 func (c *checker) checkRequestVoteReply(n *node, a raft.RequestVoteArgs, rep raft.RequestVoteReply) {
-	if !a.PreVote && rep.VoteGranted && !n.model.voteIsDurable(a.Term, a.CandidateID) {
+	grantsRealVote := rep.VoteGranted && !a.PreVote
+	if grantsRealVote && !n.diskModel.voteIsDurable(a.Term, a.CandidateID) {
 		c.failInternal(durableBeforeSent, "%v votes for %s in term %d; its disk holds %v",
-			n, a.CandidateID, a.Term, &n.model.durable)
+			n, a.CandidateID, a.Term, &n.diskModel.durable)
 	}
 	c.checkReplyTerm(n, rep.Term)
 }
@@ -27,7 +29,8 @@ func (c *checker) checkRequestVoteReply(n *node, a raft.RequestVoteArgs, rep raf
 // checkReplyTerm checks that the term in a reply is durable, so that a crash cannot make the sender
 // forget that term.
 func (c *checker) checkReplyTerm(n *node, t raft.Term) {
-	if disk := &n.model.durable; t > disk.term {
+	disk := &n.diskModel.durable
+	if t > disk.term {
 		c.failInternal(durableBeforeSent, "%v answers in term %d; its disk holds %v", n, t, disk)
 	}
 }
@@ -50,8 +53,8 @@ func (c *checker) checkAppendEntries(n *node, a raft.AppendEntriesArgs) {
 // checkLeaderVoteDurable checks that a server sends requests as leader only after its vote for
 // itself is durable.
 func (c *checker) checkLeaderVoteDurable(n *node, term raft.Term) {
-	if !n.model.voteIsDurable(term, n.id) {
-		c.failInternal(durableBeforeSent, "%v leads term %d; its disk holds %v", n, term, &n.model.durable)
+	if !n.diskModel.voteIsDurable(term, n.id) {
+		c.failInternal(durableBeforeSent, "%v leads term %d; its disk holds %v", n, term, &n.diskModel.durable)
 	}
 }
 
@@ -75,14 +78,16 @@ func ackOf(a raft.AppendEntriesArgs) ack {
 // newer durable term is exempt, because it may have truncated the entries since.
 func (c *checker) checkAppendEntriesReply(n *node, acked ack, rep raft.AppendEntriesReply) {
 	c.checkReplyTerm(n, rep.Term)
-	disk := &n.model.durable
+	disk := &n.diskModel.durable
 	mayHaveTruncated := disk.term > acked.term
 	holdsEntries := disk.at(acked.last).term == acked.lastTerm
 	if rep.Success && !holdsEntries && !mayHaveTruncated {
 		c.failInternal(durableBeforeSent, "%v acknowledges entry %d@%d in term %d; its disk holds %v",
 			n, acked.last, acked.lastTerm, acked.term, disk)
 	}
-	if rep.Success && n.model.submitted.last() > disk.last() {
+
+	isStillWriting := n.diskModel.submitted.last() > disk.last()
+	if rep.Success && isStillWriting {
 		c.w.marks.hit(markReplyBeforeSync)
 	}
 }

@@ -9,7 +9,8 @@ import (
 // This file checks how a server behaves once it is removed from the cluster (thesis §4.2.2 and
 // §4.2.3). These rules keep the cluster available, so their checks call failProgress.
 //
-// A server's status has a nonzero RemovedAt if the server knows that its removal is committed.
+// A server's status has a nonzero RemovedAt if the server knows that its removal is committed. n.view
+// is the checker's copy of server n's status, log and configurations.
 
 // checkRemovedLeaderWaited checks a leader that steps down because it is no longer a voter. The
 // configuration that removes the leader must be committed by then (thesis §4.2.2). Otherwise the
@@ -44,7 +45,8 @@ func (c *checker) checkRemovedLeaderStepsDown(n *node) {
 	}
 }
 
-// checkRemovedServerQuiet checks that a server starts no election once it knows of its removal.
+// checkRemovedServerQuiet checks that a server starts no election once it knows of its removal. Its
+// higher terms could otherwise depose the cluster's leader again and again.
 func (c *checker) checkRemovedServerQuiet(n *node, st *raft.Status) {
 	campaigns := st.State == raft.PreCandidate || st.State == raft.Candidate
 	if st.RemovedAt > 0 && campaigns {
@@ -70,7 +72,8 @@ func (c *checker) checkMemberMayCampaign(n *node, st *raft.Status) {
 		return
 	}
 	newest := newestConfiguration(c.configurations).index
-	if newest > st.RemovedAt && n.view.log.at(newest) == c.committed[newest-1].entryID {
+	wasAddedAgain := newest > st.RemovedAt
+	if wasAddedAgain && n.view.log.at(newest) == c.committed[newest-1].entryID {
 		failProgress(memberMayCampaign,
 			"%v believes that it was removed at %d; "+
 				"its log has the configuration at %d, which is committed, and in which it is",

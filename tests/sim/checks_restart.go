@@ -3,14 +3,14 @@ package sim
 import "dbdb/raft"
 
 // This file checks what a server's WAL restores after a crash. The WAL must keep every Save that was
-// synced. Of the Saves that were written but not synced, it may keep any prefix. n.model is the
+// synced. Of the Saves that were written but not synced, it may keep any prefix. n.diskModel is the
 // checker's model of the disk of server n (see checks_disk.go).
 
-// checkRestored checks the state that the WAL restores at a start. That state must consist of all
+// trackRestored checks the state that the WAL restores at a start. That state must consist of all
 // synced Saves and a prefix, possibly empty, of the unsynced Saves. The server will act on the
 // restored state, so the model treats all of it as durable from now on.
-func (c *checker) checkRestored(n *node, restored raft.Restored) {
-	model := &n.model
+func (c *checker) trackRestored(n *node, restored raft.Restored) {
+	model := &n.diskModel
 	got, err := diskStateOf(restored, c.committed)
 	if err != nil {
 		fail(restoresDurableState, "%v's disk gives back what cannot be: %v", n, err)
@@ -20,11 +20,19 @@ func (c *checker) checkRestored(n *node, restored raft.Restored) {
 	}
 	survived := c.survivingSaves(n, &got)
 
-	if restored.Snapshot.Index > model.durable.snapshot {
-		c.w.marks.hit(markSwitchSurvived)
-	}
+	c.countCrashOutcome(model, restored, survived)
 	for _, s := range survived {
 		c.trackDurableSave(n, s)
+	}
+	model.unsynced = nil
+	model.seq = 0 // Each process numbers its Saves from 1.
+	model.submitted = model.durable.clone()
+}
+
+// countCrashOutcome hits the coverage marks for what a crash has done to the unsynced Saves.
+func (c *checker) countCrashOutcome(model *diskModel, restored raft.Restored, survived []raft.Save) {
+	if restored.Snapshot.Index > model.durable.snapshot {
+		c.w.marks.hit(markSwitchSurvived)
 	}
 	switch {
 	case len(survived) > 0:
@@ -32,15 +40,12 @@ func (c *checker) checkRestored(n *node, restored raft.Restored) {
 	case len(model.unsynced) > 0:
 		c.w.marks.hit(markTornBatch)
 	}
-	model.unsynced = nil
-	model.seq = 0
-	model.submitted = model.durable.clone()
 }
 
 // survivingSaves returns the shortest prefix of the unsynced Saves that turns a server's durable
 // state into got, the state that its WAL has restored. It fails the run if no prefix does so.
 func (c *checker) survivingSaves(n *node, got *diskState) []raft.Save {
-	model := &n.model
+	model := &n.diskModel
 	want := model.durable.clone()
 	for k, s := range model.unsynced {
 		if want.equal(got) {
@@ -67,18 +72,18 @@ func failRestored(n *node, got, want *diskState) {
 		}
 	}
 	fail(restoresDurableState, "%v's disk gives back %v; synced was %v, and %d Saves were not synced",
-		n, got, &n.model.durable, len(n.model.unsynced))
+		n, got, &n.diskModel.durable, len(n.diskModel.unsynced))
 }
 
 // trackProcessEnd records the Saves that are written but not synced when a server's process ends.
 func (c *checker) trackProcessEnd(n *node) {
-	n.model.unsynced = nil
+	n.diskModel.unsynced = nil
 	for _, p := range n.logWriter.batch {
-		n.model.unsynced = append(n.model.unsynced, partialSaves(p.save)...)
+		n.diskModel.unsynced = append(n.diskModel.unsynced, partialSaves(p.save)...)
 	}
 }
 
-// partialSaves splits a Save into the steps between which a crash can interrupt it. A Save without
+// partialSaves splits a Save into the parts between which a crash can interrupt it. A Save without
 // a snapshot is atomic. A Save with a snapshot stores the term and vote first, then the snapshot,
 // and then the entries.
 func partialSaves(s raft.Save) []raft.Save {

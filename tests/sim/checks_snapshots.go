@@ -7,6 +7,8 @@ import (
 )
 
 // This file checks that snapshots are taken, sent and installed correctly (§7 and Figure 13).
+//
+// n.view is the checker's copy of server n's state in memory, and n.diskModel is its model of n's disk.
 
 // checkSnapshot checks a snapshot's metadata. The snapshot must cover only committed entries. It
 // must carry the term of its last entry, and the latest configuration as of that entry (thesis
@@ -33,10 +35,10 @@ func (c *checker) checkSnapshot(n *node, snap raft.Snapshot) {
 	}
 }
 
-// checkInstalledSnapshot checks a server that has just installed a leader's snapshot (Figure 13,
+// trackInstalledSnapshot checks a server that has just installed a leader's snapshot (Figure 13,
 // rules 6 to 8). It also updates the checker's copy of the log, because trackLog looks only for
 // changes that AppendEntries requests have made.
-func (c *checker) checkInstalledSnapshot(n *node) {
+func (c *checker) trackInstalledSnapshot(n *node) {
 	if c.isStopped {
 		return
 	}
@@ -101,11 +103,12 @@ func (c *checker) checkLogDiscarded(n *node, snap raft.Snapshot, last raft.Index
 }
 
 // checkInstallSnapshot checks a snapshot chunk that a leader sends. The snapshot must be durable on the
-// leader's disk, and the chunk may be empty only at the end of the snapshot.
+// leader's disk, and must end in a committed entry. The chunk may be empty only at the end of the file.
 func (c *checker) checkInstallSnapshot(n *node, a raft.InstallSnapshotArgs) {
 	c.checkLeaderVoteDurable(n, a.Term)
-	disk := &n.model.durable
-	if a.LastIncludedIndex > disk.snapshot || c.committed[a.LastIncludedIndex-1].term != a.LastIncludedTerm {
+	disk := &n.diskModel.durable
+	isDurable := a.LastIncludedIndex <= disk.snapshot
+	if !isDurable || c.committed[a.LastIncludedIndex-1].term != a.LastIncludedTerm {
 		c.failInternal(durableBeforeSent, "%v sends a snapshot through %d@%d; its disk holds %v",
 			n, a.LastIncludedIndex, a.LastIncludedTerm, disk)
 	}
@@ -119,11 +122,12 @@ func (c *checker) checkInstallSnapshot(n *node, a raft.InstallSnapshotArgs) {
 // durable when it is acknowledged, because the leader can send the chunk again.
 func (c *checker) checkInstallSnapshotReply(n *node, a raft.InstallSnapshotArgs, rep raft.InstallSnapshotReply) {
 	c.checkReplyTerm(n, rep.Term)
-	disk := &n.model.durable
+	disk := &n.diskModel.durable
 	if rep.Installed && disk.at(a.LastIncludedIndex) != c.committed[a.LastIncludedIndex-1].entryID {
 		c.failInternal(durableBeforeSent, "%v acknowledges a snapshot through %d@%d; its disk holds %v",
 			n, a.LastIncludedIndex, a.LastIncludedTerm, disk)
 	}
+
 	wantsEarlierChunk := rep.Offset < a.Offset && !rep.Installed && rep.Term == a.Term
 	if wantsEarlierChunk {
 		c.w.marks.hit(markSnapshotResent)

@@ -20,25 +20,25 @@ var snapshotCases = []checkCase{
 		takeSnapshot(w, n, func(m *raft.Snapshot) { m.Configuration.Members = m.Configuration.Members[1:] })
 	}},
 	{"older snapshot", snapshotNewer, func(w *world, n *node) {
-		n.model.submitted.snapshot = 2
+		n.diskModel.submitted.snapshot = 2
 		takeSnapshot(w, n, func(*raft.Snapshot) {})
 	}},
 	{"snapshot that is gone", risingIndexes, func(w *world, n *node) {
 		n.view.SnapshotIndex = 1
-		w.check.checkStep(n)
+		w.checker.checkStep(n)
 	}},
 	{"hole after the snapshot", restoresDurableState, func(w *world, n *node) {
 		m := raft.Snapshot{Index: 2, Term: 2, Configuration: n.view.Configuration, ConfigurationIndex: 1}
-		w.check.checkRestored(n, raft.Restored{Term: 2, Snapshot: m, Entries: []raft.Entry{entry(4, 2, "d")}})
+		w.checker.trackRestored(n, raft.Restored{Term: 2, Snapshot: m, Entries: []raft.Entry{entry(4, 2, "d")}})
 	}},
 	{"state that no server had", snapshotState, func(w *world, n *node) {
 		const otherStateHash = 4711
-		w.check.stateHashes = []uint64{emptyStateHash, otherStateHash}
-		w.check.checkState(n, 2)
+		w.checker.stateHashes = []uint64{emptyStateHash, otherStateHash}
+		w.checker.checkState(n, 2)
 	}},
 	{"installed snapshot not durable", durableBeforeSent, func(w *world, _ *node) {
 		request := raft.InstallSnapshotArgs{Term: 1, LastIncludedIndex: 2, LastIncludedTerm: 2}
-		w.check.checkInstallSnapshotReply(w.nodes[1], request, raft.InstallSnapshotReply{Term: 1, Installed: true})
+		w.checker.checkInstallSnapshotReply(w.nodes[1], request, raft.InstallSnapshotReply{Term: 1, Installed: true})
 	}},
 	{"file of one leader", noCheck, func(_ *world, n *node) {
 		storeChunks(n, snapshotSource{term: 2, from: "n2", index: 7})
@@ -51,18 +51,18 @@ var snapshotCases = []checkCase{
 // takeSnapshot has n submit a snapshot through entry 2@2. The snapshot is correct, unless change
 // breaks it.
 func takeSnapshot(w *world, n *node, change func(*raft.Snapshot)) {
-	conf := w.check.configurations[0].Configuration
+	conf := w.checker.configurations[0].Configuration
 	m := raft.Snapshot{Index: 2, Term: 2, Configuration: conf, ConfigurationIndex: 1}
 	change(&m)
-	n.model.seq = 0
-	w.check.checkSubmittedSave(n, raft.Save{Seq: 1, Term: 2, Snapshot: m, KeepFrom: m.Index + 1})
+	n.diskModel.seq = 0
+	w.checker.trackSubmittedSave(n, raft.Save{Seq: 1, Term: 2, Snapshot: m, KeepFrom: m.Index + 1})
 }
 
 // storeChunks has n store two chunks in one file. The first comes from n2, the leader of term 2.
 func storeChunks(n *node, second snapshotSource) {
 	f := n.snapshots
 	f.chunkSource = snapshotSource{term: 2, from: "n2", index: 7}
-	f.checkSource(0)
+	f.trackSource(0)
 	f.chunkSource = second
-	f.checkSource(64)
+	f.trackSource(64)
 }

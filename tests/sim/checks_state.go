@@ -9,9 +9,9 @@ import (
 // there by applying entries or by restoring a snapshot. The checker compares hashes of the states,
 // and keeps the hash for index i in stateHashes[i-1].
 
-// checkStateAfterApply checks a server's state machine after it has applied entry i. The first
+// trackStateAfterApply checks a server's state machine after it has applied entry i. The first
 // server to apply the entry defines the state that all other servers must reach.
-func (c *checker) checkStateAfterApply(n *node, i raft.Index) {
+func (c *checker) trackStateAfterApply(n *node, i raft.Index) {
 	// Entries that are not commands leave the state unchanged.
 	for raft.Index(len(c.stateHashes)) < i-1 {
 		c.stateHashes = append(c.stateHashes, c.lastStateHash())
@@ -43,9 +43,10 @@ func (c *checker) stateHashAt(i raft.Index) uint64 {
 		return c.stateHashes[i-1]
 	}
 	// No server has applied a command this late, so the remaining entries must not be commands.
-	for k := raft.Index(len(c.stateHashes)); k < i; k++ {
-		if c.committed[k].kind == raft.EntryCommand {
-			fail(snapshotState, "no server has applied %d, and there is a state after %d", k+1, i)
+	lastApplied := raft.Index(len(c.stateHashes))
+	for index := lastApplied + 1; index <= i; index++ {
+		if c.committed[index-1].kind == raft.EntryCommand {
+			fail(snapshotState, "no server has applied %d, and there is a state after %d", index, i)
 		}
 	}
 	return c.lastStateHash()

@@ -13,13 +13,13 @@ import (
 // checkCase is a situation, and the check that must fail in it.
 type checkCase struct {
 	name  string
-	fails check
+	fails property
 	// happens brings about the situation in a committedWorld, of which n is server n1.
 	happens func(w *world, n *node)
 }
 
 // noCheck is the value of checkCase.fails for a legal situation.
-const noCheck check = ""
+const noCheck property = ""
 
 func TestChecksFailWhenTheirPropertyIsBroken(t *testing.T) {
 	cases := slices.Concat(durabilityCases, snapshotCases, memberCases, clientCases)

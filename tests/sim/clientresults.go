@@ -2,7 +2,6 @@ package sim
 
 import (
 	"errors"
-	"slices"
 
 	"dbdb/kvstore"
 	"dbdb/raft"
@@ -11,61 +10,62 @@ import (
 
 // This file handles the results that servers return for the clients' reads and writes. Every result
 // is checked, even if its client has given up. A client learns the outcome only if it still waits.
+// The argument then is what the client does next (see submit).
 
 // onWriteResult checks the result of a write. If the client is still waiting, onWriteResult tells it
 // the outcome and calls then.
-func (c *clients) onWriteResult(op *operation, res replica.Result, err error, then func(*operation)) {
+func (cs *clients) onWriteResult(op *operation, res replica.Result, err error, then func(*operation)) {
 	switch {
-	case err == nil && c.w.check.isStopped: // The checks are off, but the client still needs its result.
+	case err == nil && cs.w.checker.isStopped: // The checks are off, but the client still needs its result.
 		op.result, err = kvstore.DecodeResult(res.Index, res.Value)
 	case err == nil:
-		c.checkDone(op, res)
+		cs.trackAcknowledgement(op, res)
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrBusy), errors.Is(err, raft.ErrStopped):
-		c.recordRejection(op)
+		cs.recordRejection(op)
 	case errors.Is(err, raft.ErrOutcomeUnknown):
-		op.unknown = true
-		c.w.marks.hit(markOutcomeUnknown)
+		op.serverSaidUnknown = true
+		cs.w.marks.hit(markOutcomeUnknown)
 	default:
 		fail(trueResults, "a write ends in %v", err)
 	}
-	waiting := c.recordReturn(op)
+	waiting := cs.recordResponse(op)
 	if !waiting {
 		return // The client has given up, so it never learns the outcome.
 	}
 	switch {
 	case err == nil:
-		c.recordAcknowledgedWrite(op, res)
+		cs.recordAcknowledgedWrite(op, res)
 		op.node.mayCrash(crashAfterAck)
-	case !op.unknown:
+	case !op.serverSaidUnknown: // The server has rejected the write.
 		op.outcome = outcomeRejected
-		c.leaderHints[op.client] = c.guessLeader(op.node)
+		cs.presumedLeader[op.client] = cs.guessLeader(op.node)
 	}
-	c.finish(op, then)
+	cs.endWait(op, then)
 }
 
 // recordAcknowledgedWrite records what a waiting client learns from the acknowledgement of its write.
-func (c *clients) recordAcknowledgedWrite(op *operation, res replica.Result) {
+func (cs *clients) recordAcknowledgedWrite(op *operation, res replica.Result) {
 	op.rawResult = &res
-	c.learnFromResult(op)
+	cs.learnFromResult(op)
 	// A TTL counts from the first attempt, because a retry may only replay that attempt's result.
-	firstSentAt := c.commands[op.sum].op.sentAt
+	firstSentAt := cs.ledger.commands[op.sum].op.sentAt
 	if op.keyed != nil {
 		op.keyed.recordResult(op)
 		firstSentAt = op.keyed.sentAt
 	}
 	if op.ttl > 0 && op.result.Outcome == kvstore.Done {
-		c.recordTTLPromise(op.result.Index, firstSentAt, op.ttl)
+		cs.recordTTLPromise(op.result.Index, firstSentAt, op.ttl)
 	}
-	c.writes++
-	c.recordKnown(op, res.Index)
-	c.leaderHints[op.client] = op.node.place
+	cs.writes++
+	cs.recordSeen(op, res.Index)
+	cs.presumedLeader[op.client] = op.node.place
 }
 
-// checkDone checks the acknowledgement of a write, and stores its result in op. The command must
-// have been committed at the reported index and term, after the request was sent. No other write
-// may be acknowledged at that index, and the result must be the state machine's.
-func (c *clients) checkDone(op *operation, res replica.Result) {
-	committed := c.w.check.committed
+// trackAcknowledgement checks and records the acknowledgement of a write, and stores its result in op.
+// The command must have been committed at the reported index and term, after the request was sent. No
+// other write may be acknowledged at that index, and the result must be the state machine's.
+func (cs *clients) trackAcknowledgement(op *operation, res replica.Result) {
+	committed := cs.w.checker.committed
 	if res.Index == 0 || res.Index > raft.Index(len(committed)) {
 		fail(trueResults, "%v says that a write is done at %d, which is not committed", op.node, res.Index)
 	}
@@ -75,17 +75,17 @@ func (c *clients) checkDone(op *operation, res replica.Result) {
 			"%v tells a client that its write is done at %d@%d, but the committed entry %d@%d holds another request",
 			op.node, res.Index, res.Term, res.Index, entry.term)
 	}
-	commit := c.effectAt(res.Index)
+	commit := cs.commitAt(res.Index)
 	if commit == nil || commit.at < op.calledAt {
 		fail(trueResults, "%v says that a write is done at %d, which was committed before the request",
 			op.node, res.Index)
 	}
-	if c.doneAt[res.Index] != nil {
+	if cs.ledger.acknowledged[res.Index] != nil {
 		fail(trueResults, "%v says of two writes that they are done at %d", op.node, res.Index)
 	}
-	c.doneAt[res.Index] = op
+	cs.ledger.acknowledged[res.Index] = op
 	result, err := kvstore.DecodeResult(res.Index, res.Value)
-	applied, known := c.results[res.Index]
+	applied, known := cs.ledger.results[res.Index]
 	if err != nil || !known || result != applied {
 		fail(trueResults, "%v answers a write at %d with %q; the result was %v",
 			op.node, res.Index, res.Value, applied)
@@ -93,86 +93,78 @@ func (c *clients) checkDone(op *operation, res replica.Result) {
 	op.result = result
 }
 
-// guessLeader returns the place of the server to try after n has rejected a write. That is the
-// leader that n knows, or a random server if n knows no leader.
-func (c *clients) guessLeader(n *node) int {
+// guessLeader chooses the server to try after n has rejected a write, and returns its index in
+// world.nodes. That server is the leader that n knows, or a random server if n knows no leader.
+func (cs *clients) guessLeader(n *node) int {
 	if leader := n.replica.Raft().Status().Leader; leader != "" {
-		return c.w.find(leader).place
+		return cs.w.find(leader).place
 	}
-	return c.w.anyNode().place
+	return cs.w.anyNode().place
 }
 
-// onReadResult runs when the replica allows or rejects a read. It reads the key from the server's
-// store at that moment, and checks that the store is not stale.
-func (c *clients) onReadResult(op *operation, err error, then func(*operation)) {
-	var index raft.Index // This is the index of the write that set the key, or 0 if the key is absent.
+// onReadResult runs when the replica allows or rejects a read. If the client is still waiting,
+// onReadResult tells it the outcome and calls then.
+func (cs *clients) onReadResult(op *operation, err error, then func(*operation)) {
+	var index raft.Index
 	switch {
 	case err == nil:
-		n := op.node
-		var value string
-		value, index, _ = n.store.Get(op.key)
-		if index > 0 {
-			op.value = value
-		}
-		if n.replica.LastApplied() < op.minIndex && !c.w.check.isStopped {
-			op.outcome = outcomeDone // The playground then shows the client with its stale value.
-			fail(noStaleRead, "%v serves %q at index %d, but %q had returned index %d before that read began",
-				n, op, n.replica.LastApplied(), op.minIndexBy, op.minIndex)
-		}
-		if n.view.State != raft.Leader {
-			c.w.marks.hit(markFollowerRead)
-		}
-		c.keyIndex[op.key] = index
+		index = cs.readFromStore(op)
 	case errors.Is(err, raft.ErrNoLeader), errors.Is(err, raft.ErrBusy), errors.Is(err, raft.ErrStopped):
 		op.outcome = outcomeRejected
 	default:
 		fail(trueResults, "a read ends in %v", err)
 	}
-	waiting := c.recordReturn(op)
+	waiting := cs.recordResponse(op)
 	if !waiting {
 		return
 	}
 	if err == nil {
 		op.outcome = outcomeDone
-		c.recordKnown(op, index)
-		c.reads++
+		cs.recordSeen(op, index)
+		cs.reads++
 	}
-	c.finish(op, then)
+	cs.endWait(op, then)
 }
 
-// recordReturn records that the server has completed op, and reports whether the client is still
-// waiting. A server must complete an operation only once.
-func (c *clients) recordReturn(op *operation) bool {
-	if op.answered {
+// readFromStore reads the key of op from its server's store into op.value, and checks that the store is
+// not stale. It returns the index of the write that set the key, or 0 if the key is absent.
+func (cs *clients) readFromStore(op *operation) raft.Index {
+	n := op.node
+	value, index, _ := n.store.Get(op.key)
+	if index > 0 {
+		op.value = value
+	}
+	isStale := n.replica.LastApplied() < op.read.minIndex
+	if isStale && !cs.w.checker.isStopped {
+		op.outcome = outcomeDone // The playground then shows the client with its stale value.
+		fail(noStaleRead, "%v serves %q at index %d, but %q had returned index %d before that read began",
+			n, op, n.replica.LastApplied(), op.read.minIndexBy, op.read.minIndex)
+	}
+	if n.view.State != raft.Leader {
+		cs.w.marks.hit(markFollowerRead)
+	}
+	cs.seenKeyIndex[op.key] = index
+	return index
+}
+
+// recordResponse records that the server has responded to op, and reports whether the client is still
+// waiting. A server must respond only once.
+func (cs *clients) recordResponse(op *operation) bool {
+	if op.serverResponded {
 		fail(respondsOnce, "%v answers an operation twice", op.node)
 	}
-	op.answered = true
-	if !op.finished {
-		c.clock++
-		op.returnedAt = c.clock
+	op.serverResponded = true
+	if !op.waitEnded {
+		cs.clock++
+		op.returnedAt = cs.clock
 	}
-	return !op.finished
+	return !op.waitEnded
 }
 
-// recordKnown records that the result of op has shown index i to a client. A read that begins later
+// recordSeen records that the result of op has shown index i to a client. A read that begins later
 // is stale if its server has not applied that index.
-func (c *clients) recordKnown(op *operation, i raft.Index) {
-	if i > c.lastKnown {
-		c.lastKnown, c.lastKnownBy = i, op
-	}
-}
-
-// disconnect forgets the operations that are waiting at n, because n's process has ended.
-func (c *clients) disconnect(n *node) { c.open[n.place] = nil }
-
-// isWaitingFor reports whether any operation is waiting for a result from n.
-func (c *clients) isWaitingFor(n *node) bool {
-	return slices.ContainsFunc(c.open[n.place], func(op *operation) bool { return !op.answered })
-}
-
-// checkAllAnswered checks that a server that stops in an orderly way leaves no operation waiting.
-func (c *clients) checkAllAnswered(n *node) {
-	if c.isWaitingFor(n) {
-		failProgress(resultsAtStop, "%v stops and does not answer a client", n)
+func (cs *clients) recordSeen(op *operation, i raft.Index) {
+	if i > cs.highestSeen {
+		cs.highestSeen, cs.highestSeenBy = i, op
 	}
 }

@@ -13,6 +13,23 @@ import (
 // rejected and committed. Raft must never invent or duplicate a command, so each commit needs an
 // attempt that no server has rejected.
 
+// commandLedger records what has become of every command. Never range over its maps: the order is random.
+type commandLedger struct {
+	commands       map[uint64]*command           // all commands, by their checksums
+	commits        []commit                      // the committed commands, in log order
+	results        map[raft.Index]kvstore.Result // the state machine's result at each index
+	acknowledged   map[raft.Index]*operation     // the write that a server acknowledged at each index
+	sessionsOpened int                           // the number of commits that open a session
+}
+
+func newCommandLedger() commandLedger {
+	return commandLedger{
+		commands:     map[uint64]*command{},
+		results:      map[raft.Index]kvstore.Result{},
+		acknowledged: map[raft.Index]*operation{},
+	}
+}
+
 // command tracks one encoded command. Several operations may send the same bytes, because a client
 // retries a write whose outcome is unknown, and because all plain deletes of a key are identical.
 type command struct {
@@ -24,34 +41,34 @@ type command struct {
 	reportedNoEffect bool            // whether a client was told that the command has no effect
 }
 
-// effect is one committed occurrence of a command.
-type effect struct {
-	index   raft.Index
-	op      *operation // the first operation that sent the command
-	at      int64      // time of the commit, on the clients' logical clock
-	changed bool       // whether applying the command changed the store
+// commit is one committed occurrence of a command.
+type commit struct {
+	index        raft.Index
+	op           *operation // the first operation that sent the command
+	at           int64      // time of the commit, on the clients' logical clock
+	changedStore bool       // whether applying the command changed the store
 }
 
 // recordSend returns the encoded command of a write, and counts it as sent once more.
-func (c *clients) recordSend(op *operation) []byte {
-	data := c.encode(op)
-	c.commands[op.sum].sent++
+func (cs *clients) recordSend(op *operation) []byte {
+	data := cs.encode(op)
+	cs.ledger.commands[op.sum].sent++
 	return data
 }
 
 // encode returns the encoded command of a write, which it caches in op. A set without a value gets a
 // unique value, so that the result of a read shows which write it saw.
-func (c *clients) encode(op *operation) []byte {
+func (cs *clients) encode(op *operation) []byte {
 	if op.data != nil {
 		return op.data
 	}
-	if op.kind == opOpen {
-		return c.register(op, kvstore.OpenSession())
+	if op.kind == opOpenSession {
+		return cs.register(op, kvstore.OpenSession())
 	}
 	if op.kind == opSet && op.value == "" {
-		op.value = fmt.Sprintf("v%d", c.clock)
+		op.value = fmt.Sprintf("v%d", cs.clock)
 	}
-	return c.register(op, op.command())
+	return cs.register(op, op.command())
 }
 
 // operations returns a set or a delete in the store's form: a transaction with one operation.
@@ -67,7 +84,8 @@ func (op *operation) operations() []kvstore.Operation {
 
 // command encodes a set or a delete, with its session and its idempotency key.
 func (op *operation) command() []byte {
-	c := kvstore.Command{Session: op.session, Slot: op.slot, Seq: op.seq, Operations: op.operations()}
+	tag := op.session
+	c := kvstore.Command{Session: tag.id, Slot: tag.slot, Seq: tag.seq, Operations: op.operations()}
 	if op.keyed != nil {
 		c.Idempotency = op.keyed.request
 	}
@@ -79,38 +97,38 @@ func (op *operation) command() []byte {
 }
 
 // register stores data as the encoded command of op, starts tracking the command, and returns data.
-func (c *clients) register(op *operation, data []byte) []byte {
+func (cs *clients) register(op *operation, data []byte) []byte {
 	op.data, op.sum = data, checksum(data)
-	if c.commands[op.sum] == nil {
-		c.commands[op.sum] = &command{op: op}
+	if cs.ledger.commands[op.sum] == nil {
+		cs.ledger.commands[op.sum] = &command{op: op}
 	}
 	return data
 }
 
 // recordRejection records that a server rejected a write, so this attempt must never be committed.
-func (c *clients) recordRejection(op *operation) {
+func (cs *clients) recordRejection(op *operation) {
 	op.outcome = outcomeRejected
-	cmd := c.commands[op.sum]
+	cmd := cs.ledger.commands[op.sum]
 	cmd.rejected++
 	cmd.checkCount(fmt.Sprintf("%v refuses it", op.node))
 }
 
 // recordCommit records that the command with the given checksum was committed at index i.
-func (c *clients) recordCommit(sum uint64, i raft.Index) {
-	cmd := c.commands[sum]
+func (cs *clients) recordCommit(sum uint64, i raft.Index) {
+	cmd := cs.ledger.commands[sum]
 	if cmd == nil {
 		fail(stateMachineSafety, "a command that no client sent is committed at %d", i)
 	}
 	cmd.committed++
-	if cmd.committed > 1 && cmd.op.kind == opSet {
-		c.w.marks.hit(markCommittedAgain)
+	if cmd.committed > 1 && cmd.op.kind == opSet { // Sets are unique, so this commit is from a retry.
+		cs.w.marks.hit(markCommittedAgain)
 	}
-	if cmd.op.kind == opOpen {
-		c.openings++
+	if cmd.op.kind == opOpenSession {
+		cs.ledger.sessionsOpened++
 	}
 	cmd.checkCount(fmt.Sprintf("at %d", i))
-	c.clock++
-	c.effects = append(c.effects, effect{index: i, op: cmd.op, at: c.clock})
+	cs.clock++
+	cs.ledger.commits = append(cs.ledger.commits, commit{index: i, op: cmd.op, at: cs.clock})
 }
 
 // checkCount checks that a command is committed at most once for each attempt that was not rejected.
@@ -122,12 +140,12 @@ func (cmd *command) checkCount(when string) {
 	}
 }
 
-// effectAt returns the effect at index i, or nil if no command is committed at i.
-func (c *clients) effectAt(i raft.Index) *effect {
-	byIndex := func(e effect, i raft.Index) int { return cmp.Compare(e.index, i) }
-	k, found := slices.BinarySearchFunc(c.effects, i, byIndex)
+// commitAt returns the commit at index i, or nil if no command is committed at i.
+func (cs *clients) commitAt(i raft.Index) *commit {
+	byIndex := func(e commit, i raft.Index) int { return cmp.Compare(e.index, i) }
+	k, found := slices.BinarySearchFunc(cs.ledger.commits, i, byIndex)
 	if !found {
 		return nil
 	}
-	return &c.effects[k]
+	return &cs.ledger.commits[k]
 }

@@ -13,6 +13,9 @@ import (
 // start and report the corrupt file and offset. A server cannot do better on its own (Alagappan
 // et al., Protocol-Aware Recovery, FAST '18). startup.go checks that outcome, and the operator
 // replaces a server that fails to start.
+//
+// The WAL consists of frames. A frame holds either Saves or an idle mark, which proves that the frame
+// before it was synced (see walframes.go).
 
 // corrupt corrupts the disk of a random server. If the server is running, it crashes first.
 func (w *world) corrupt() {
@@ -37,11 +40,11 @@ func (w *world) corrupt() {
 // may lose their disks. Then a majority remains, and every committed entry survives on at least
 // one server. To keep that true, the operator removes no healthy server in runs with corruption.
 func (w *world) mayCorrupt(n *node) bool {
-	confs := w.check.configurations
+	confs := w.checker.configurations
 	if len(confs) == 0 || w.corruptedDisks >= w.profile.maxCorrupted {
 		return false
 	}
-	newest := confs[len(confs)-1]
+	newest := newestConfiguration(confs)
 	corruptedVoters := 0
 	for _, other := range w.nodes {
 		if other.corruptedFiles != nil && newest.IsVoter(other.id) {
@@ -58,15 +61,16 @@ func (w *world) mayCorrupt(n *node) bool {
 //
 // It spares the end of the WAL, where recovery cannot tell corruption from a torn write that was
 // never acknowledged. A bit may flip in the newest frame of Saves only if an idle mark follows that
-// frame. Larger corruptions always spare both the frame and the mark.
+// frame. Larger corruptions always spare both the frame and the idle mark.
 func (w *world) corruptFiles(n *node) []string {
+	const mixedCopiesOneIn, onlySnapshotsOneIn = 4, 3
 	spared := n.unprovedFrames()
-	if len(n.logFiles()) > 0 && w.rand.oneIn(4) {
+	if len(n.logFiles()) > 0 && w.rand.oneIn(mixedCopiesOneIn) {
 		return w.mixCopies(n, spared)
 	}
 	snapshots := n.snapshotFiles()
 	names := append(n.logFiles(), snapshots...)
-	if len(snapshots) > 0 && w.rand.oneIn(3) {
+	if len(snapshots) > 0 && w.rand.oneIn(onlySnapshotsOneIn) {
 		names = snapshots
 	}
 	if len(names) == 0 {
@@ -88,14 +92,14 @@ func (w *world) corruptFiles(n *node) []string {
 	}
 }
 
-// flipBit flips a random bit in the used part of a file.
+// flipBit flips a random bit in the used part of a file, which ends before its trailing zeros.
 func (w *world) flipBit(n *node, name string, spared []extent) []string {
 	_, used := n.readUsed(name)
 	at := w.rand.Int64N(used)
 	flipped := extent{name, at, at + 1}
-	// If a mark follows the newest frame, there are two spared extents, and a bit may flip in either.
-	lacksMark := len(spared) == 1
-	if lacksMark && slices.ContainsFunc(spared, flipped.overlaps) {
+	// If an idle mark follows the newest frame, both are in spared, and yet a bit may flip in either.
+	lacksIdleMark := len(spared) == 1
+	if lacksIdleMark && slices.ContainsFunc(spared, flipped.overlaps) {
 		return nil
 	}
 	w.marks.hit(markFlip)
@@ -145,7 +149,8 @@ func (w *world) misdirect(n *node, name string, names []string, spared []extent)
 	dst.to = min(dst.to, dst.from+int64(len(data)))
 	n.disk.Overwrite(dst.file, dst.from, data[:dst.to-dst.from])
 	w.traceEvent("BAD DISK: it writes sectors to another place", n, uint64(dst.from), uint64(dst.to))
-	if w.rand.oneIn(2) {
+	keepsOriginal := w.rand.oneIn(2)
+	if keepsOriginal {
 		return []string{dst.file}
 	}
 	n.disk.Overwrite(src.file, src.from, make([]byte, src.to-src.from))
@@ -158,11 +163,14 @@ func (w *world) misdirect(n *node, name string, names []string, spared []extent)
 func (w *world) mixCopies(n *node, spared []extent) []string {
 	name := drawFrom(w.rand, n.logFiles()...)
 	data, _ := n.readUsed(name)
-	frames := slices.DeleteFunc(framesIn(name, data), func(f extent) bool {
+	var frames []extent // The last byte of each of these frames can be changed.
+	for _, f := range framesIn(name, data) {
 		// A final zero may be an entry count or a length, rather than a byte of an entry's data.
-		endsInEntry := data[f.to-1] != 0
-		return slices.ContainsFunc(spared, f.overlaps) || !frameHoldsSaves(data, f) || !endsInEntry
-	})
+		endsInEntry := frameHoldsSaves(data, f) && data[f.to-1] != 0
+		if endsInEntry && !slices.ContainsFunc(spared, f.overlaps) {
+			frames = append(frames, f)
+		}
+	}
 	if len(frames) == 0 {
 		return nil
 	}
@@ -176,8 +184,8 @@ func (w *world) mixCopies(n *node, spared []extent) []string {
 	return []string{name}
 }
 
-// markUnrecoverable keeps the server down for good, and has the operator replace it.
-func (n *node) markUnrecoverable() {
+// setUnrecoverable keeps the server down for good, and has the operator replace it.
+func (n *node) setUnrecoverable() {
 	n.generation++ // This cancels any scheduled restart.
 	n.unrecoverable = true
 	n.wanted = false

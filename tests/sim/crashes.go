@@ -11,7 +11,7 @@ import (
 
 // crash ends the process abruptly, so pending requests get no result. It also schedules a restart.
 func (n *node) crash(at crashPoint) {
-	w, durable := n.w, &n.model.durable
+	w, durable := n.w, &n.diskModel.durable
 	w.hashEvent("CRASHES", n, uint64(at))
 	w.printf("%v CRASHES; durable are term %d and the log up to %d", n, durable.term, durable.last())
 	if w.isScripted() {
@@ -28,32 +28,32 @@ func (n *node) stop() {
 	n.w.traceEvent("STOPS", n)
 	n.replica.Close()
 	n.w.clients.checkAllAnswered(n)
-	if n.operatorRequests > 0 {
+	if n.process.operatorRequests > 0 {
 		failProgress(resultsAtStop, "%v stops and does not answer the operator", n)
 	}
 	n.stopJobs()
 	n.disk.Off = false // stopJobs has turned the disk off, but closing the WAL needs the disk.
 	err := n.dir.Close()
-	isInjectedFault := n.diskBroken || errors.Is(err, syscall.ENOSPC)
+	isInjectedFault := n.process.diskFaultArmed || errors.Is(err, syscall.ENOSPC)
 	if err != nil && !isInjectedFault {
 		fail(restoresDurableState, "%v cannot close its log: %v", n, err)
 	}
 	n.endProcess()
-	n.w.recorder.crash(n, simdisk.KillProcess)
+	n.w.recorder.recordCrash(n, simdisk.KillProcess)
 	n.disk.Crash(simdisk.KillProcess)
 	n.scheduleRestart()
 }
 
 // endProcess discards the process after a crash or a stop, and cancels its scheduled events. Some of
-// the other servers may get a hint that the process has ended.
+// the other servers may get a hint that the process has ended, and so need not wait for a timeout.
 func (n *node) endProcess() {
-	n.w.check.trackProcessEnd(n)
+	n.w.checker.trackProcessEnd(n)
 	n.w.clients.disconnect(n)
 	n.stopJobs()
 	n.up = false
 	n.replica, n.store, n.dir = nil, nil, nil
 	n.generation++
-	n.w.sendHints(n, n.w.profile.hints)
+	n.w.sendHints(n, n.w.profile.hintShare)
 }
 
 // stopJobs stops the server's snapshot jobs. It turns the disk off first, so that a job that runs
@@ -71,12 +71,12 @@ func (n *node) crashDisk() {
 	}
 	policy := drawDiskCrashPolicy(n.w.rand)
 	n.w.marks.hit(markLoseAll + mark(policy)) // The marks are in the order of the policies.
-	n.w.recorder.crash(n, policy)
+	n.w.recorder.recordCrash(n, policy)
 	n.disk.Crash(policy)
 }
 
 // drawDiskCrashPolicy draws what a crash does to unsynced writes. Losing all of them is the most
-// likely result, because that best exposes a missing sync.
+// likely result. The exact percentages are just a choice.
 func drawDiskCrashPolicy(r randomStream) simdisk.CrashPolicy {
 	percentile := r.IntN(100)
 	switch {
@@ -100,7 +100,7 @@ func (n *node) scheduleRestart() {
 		return
 	}
 	downtime := n.w.rand.exponential(n.w.profile.downMean)
-	if n.w.faultFree {
+	if n.w.faultsEnded {
 		downtime = 0
 	}
 	n.w.scheduleInGeneration(millisecond+downtime, n, n.start)
@@ -123,19 +123,20 @@ const (
 	crashInSwitch                // while a new snapshot is being made the current snapshot
 )
 
-// mayCrash sometimes makes the server crash at the end of the current step. The crash must wait
-// until then, because the caller runs inside the replica.
+// mayCrash sometimes makes the server crash once it has handled its current input (see finishStep).
+// The crash must wait until then, because the caller runs inside the replica.
 func (n *node) mayCrash(at crashPoint) {
-	if !n.w.faultFree && n.w.rand.perMille(n.w.profile.crashAtEdge) {
-		n.crashAt = at
+	if !n.w.faultsEnded && n.w.rand.perMille(n.w.profile.crashPointShare) {
+		n.process.crashAt = at
 	}
 }
 
 // cutPowerSoon arms a power cut with probability share/1000. The cut hits one of the next file
-// operations, at most the given number of operations from now.
+// operations, at most the given number of operations from now. The caller performs its operations,
+// and then calls crashIfPowerFailed.
 func (n *node) cutPowerSoon(share, operations int) {
 	w := n.w
-	if !w.faultFree && w.rand.perMille(share) {
+	if !w.faultsEnded && w.rand.perMille(share) {
 		n.disk.CutPower(1 + w.rand.IntN(operations))
 	}
 }

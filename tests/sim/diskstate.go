@@ -67,12 +67,13 @@ func (m *diskState) clone() diskState {
 }
 
 func (m *diskState) equal(o *diskState) bool {
-	return m.term == o.term && m.votedFor == o.votedFor && m.snapshot == o.snapshot && slices.Equal(m.entries, o.entries)
+	sameVote := m.term == o.term && m.votedFor == o.votedFor
+	return sameVote && m.snapshot == o.snapshot && slices.Equal(m.entries, o.entries)
 }
 
-// apply updates the model with a Save. It returns an error if the Save does not fit the log. A
-// snapshot replaces the whole log, unless the log contains the snapshot's last entry (Figure 13,
-// rules 6 and 7).
+// apply updates the model with a Save, the core's request to make state durable. It returns an error
+// if the Save does not fit the log. A snapshot replaces the whole log with the committed entries that
+// it covers, unless the log contains the snapshot's last entry (Figure 13, rules 6 and 7).
 func (m *diskState) apply(s raft.Save, committed []commitment) error {
 	m.term, m.votedFor = s.Term, s.VotedFor
 	if s.TruncateFrom > 0 {

@@ -35,6 +35,7 @@
 //   - A server's generation changes whenever its process starts or ends. That cancels the events of
 //     the previous process.
 //   - A step of a server is the handling of one input: a message, a tick, a request or a disk result.
+//   - A Flush is the call in which a server's replica acts on its inputs (replica.Replica.Flush).
 //   - A Save is a request of the core to make state durable (raft.Save).
 //   - A hint tells a server that a peer's process has ended. A hint may be false.
 //   - A link carries packets from one server to another. A link that is cut loses its packets, and a
@@ -46,7 +47,8 @@
 //     checked, and a model of each server's disk.
 //   - A mark counts how often a rare situation occurred, to show that the seeds reach the situation.
 //     It is unrelated to the WAL's idle mark, which proves that the frame before it was synced.
-//   - An accepted write is a write that a server retries for its client.
+//   - A server-retried write is a write that a server retries for its client. The names of checks and
+//     marks call it an accepted write.
 //   - A keyed write is a write with an idempotency key. Its position is an index that was committed
 //     before the write's first attempt.
 //
@@ -57,7 +59,8 @@
 // The outline of a run:
 //
 //	run.go               the state of a run, and the event loop
-//	node.go              a server that ticks and handles inputs
+//	node.go              the state of a server
+//	steps.go             a server that ticks and handles inputs
 //	network.go           packets between servers
 //	clients.go           clients that read and write
 //	checks.go            the list of all checked properties
@@ -102,10 +105,12 @@
 //
 // What the clients do:
 //
+//	operation.go         one request, and what is known about it
+//	clientrequests.go    sending a request, and waiting for its response
 //	clientresults.go     the results of reads and writes
 //	commands.go          encoding writes, and counting their commits
 //	sessions.go          client sessions
-//	noderetries.go       writes that a node retries for its client
+//	serverretries.go     writes that a server retries for its client
 //	idempotency.go       writes with an idempotency key
 //	expiry.go            keys with a TTL
 //	operationtext.go     operations and results in words

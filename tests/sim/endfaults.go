@@ -13,12 +13,12 @@ import (
 // endFaults repairs the network, the clocks and the disks, and starts the servers that are down. If
 // only some servers are to recover (survivors.go), every other server gets a permanent fault instead.
 func (w *world) endFaults() {
-	w.faultFree = true
+	w.faultsEnded = true
 	w.traceEvent("ALL FAULTS END", nil)
 	w.profile.endFaults()
 	w.network.heal()
 	if w.stage != nil {
-		w.stage.runUnscripted()
+		w.stage.runUnscripted() // A script has driven the run until now.
 	}
 	if w.survivors != nil {
 		w.marks.hit(markSurvivors)
@@ -38,7 +38,7 @@ func (w *world) endFaults() {
 			continue
 		}
 		switch {
-		case w.keepsFault(n):
+		case w.staysFaulty(n):
 			w.injectPermanentFault(n)
 		case !n.up:
 			n.start()
@@ -53,7 +53,7 @@ func (w *world) endFaults() {
 // stay corrupted.
 func (n *node) clearTemporaryFaults() {
 	n.pausedUntil, n.slowUntil, n.batchUntil = 0, 0, 0
-	n.period = tickPeriod
+	n.tickPeriod = tickPeriod
 	n.disk.Full = simdisk.HasRoom
 	n.disk.Disarm()
 	n.logStalled, n.snapshotsStalled = false, false
@@ -68,41 +68,45 @@ func (n *node) clearTemporaryFaults() {
 // attempt raises its term, and the only server that could win may never catch up with that term
 // (thesis §9.6).
 func (w *world) needsPreVote() bool {
-	confs := w.check.configurations
-	staysFaulty := func(n *node) bool { return n.corruptedFiles != nil || w.keepsFault(n) }
-	if !w.profile.raft.NoPreVote || len(confs) == 0 || !slices.ContainsFunc(w.nodes, staysFaulty) {
+	confs := w.checker.configurations
+	doesNotRecover := func(n *node) bool { return n.corruptedFiles != nil || w.staysFaulty(n) }
+	if !w.profile.raft.NoPreVote || len(confs) == 0 || !slices.ContainsFunc(w.nodes, doesNotRecover) {
 		return false
 	}
-	newest := confs[len(confs)-1]
+	newest := newestConfiguration(confs)
 	lacksNewest := func(n *node) bool {
-		if newest.index == 0 || !newest.IsVoter(n.id) {
+		isInEntry := newest.index > 0 // Otherwise a script has given the configuration to every server.
+		if !isInEntry || !newest.IsVoter(n.id) {
 			return false
 		}
-		return n.model.durable.at(newest.index) != w.check.committed[newest.index-1].entryID
+		return n.diskModel.durable.at(newest.index) != w.checker.committed[newest.index-1].entryID
 	}
-	hasNewVoter := func(c raft.Configuration) bool {
-		return slices.ContainsFunc(c.Members, func(m raft.Member) bool {
-			return m.Role == raft.Voter && !newest.IsVoter(m.ID)
-		})
+	isNewVoter := func(m raft.Member) bool { return m.Role == raft.Voter && !newest.IsVoter(m.ID) }
+	hasNewVoter := func(conf raft.Configuration) bool { return slices.ContainsFunc(conf.Members, isNewVoter) }
+	for _, n := range w.nodes {
+		if n.wiped || doesNotRecover(n) {
+			continue
+		}
+		if lacksNewest(n) || w.mayHaveUncommitted(n, hasNewVoter) {
+			return true
+		}
 	}
-	return slices.ContainsFunc(w.nodes, func(n *node) bool {
-		works := !n.wiped && !staysFaulty(n)
-		return works && (lacksNewest(n) || w.mayHaveUncommitted(n, hasNewVoter))
-	})
+	return false
 }
 
 // endFaults changes the profile for the recovery phase: disks become as fast as their hardware
-// allows, and crash points and rare events are disabled.
+// allows, and the faults that strike during a server's own work are disabled. A call to a server that
+// is down fails without waiting for its deadline.
 func (p *profile) endFaults() {
-	// These times are in µs.
+	// These are the times of a fast disk, in µs.
 	p.writeDelay = 50
 	p.diskMin, p.diskMean = 100, 200
-	p.filesMean = 200
-	p.slowDisk = 0
+	p.jobPauseMean = 200
+	p.slowDiskServer = 0
 
-	p.batching = 0
+	p.delayedFlushShare = 0
 	p.clockSkew = false
-	p.crashAtEdge, p.crashInRecovery = 0, 0
+	p.crashPointShare, p.recoveryCrashShare = 0, 0
 	p.rare = rareEvents{}
 	p.callDeadline = second
 	p.refuseConnections = true

@@ -20,7 +20,7 @@ const maxTTL = 2
 const setWithTTLOneIn = 3
 
 // ttlPromise records how long a key was promised to stay, and when it actually expired. Each set with
-// a TTL has its own promise. Both fields are in virtual time.
+// a TTL has its own promise, which is stored under the set's index. Both fields are in virtual time.
 type ttlPromise struct {
 	until     int64
 	expiredAt int64 // 0 if the key has not expired
@@ -29,15 +29,15 @@ type ttlPromise struct {
 // drawTTL redirects some operations to a separate group of keys that can expire. The size of the
 // group is chosen so that each key is used about once a second. At that rate some keys are renewed
 // in time and others expire.
-func (c *clients) drawTTL(op *operation) {
-	r := c.w.rand
-	p := &c.w.profile
-	if !r.perMille(p.expiring) {
+func (cs *clients) drawTTL(op *operation) {
+	r := cs.w.rand
+	p := &cs.w.profile
+	if !r.perMille(p.expiringShare) {
 		return
 	}
-	// Each client sends an operation about every p.think, and p.expiring in 1000 operations use these
-	// keys. Multiplying by a millisecond, and not by a second, divides by that 1000.
-	usesPerSecond := int64(p.clients*p.expiring) * millisecond / p.think
+	// Each client sends an operation about every p.thinkTime, and a share of them uses these keys.
+	const perMille = 1000
+	usesPerSecond := int64(p.clients*p.expiringShare) * second / (perMille * p.thinkTime)
 	op.key = fmt.Sprintf("t%d", r.Int64N(1+usesPerSecond))
 	if op.kind != opSet {
 		return
@@ -50,19 +50,20 @@ func (c *clients) drawTTL(op *operation) {
 }
 
 // recordTTLPromise records that a set or a renewal was acknowledged to a client. The key, which was
-// set at setIndex, must now stay until ttl seconds after sentAt.
-func (c *clients) recordTTLPromise(setIndex raft.Index, sentAt int64, ttl int) {
-	p := c.promiseFor(setIndex)
+// set at setIndex, must now stay until ttl seconds after sentAt. An acknowledgement may arrive after
+// the key has expired, so the promise is checked here too.
+func (cs *clients) recordTTLPromise(setIndex raft.Index, sentAt int64, ttl int) {
+	p := cs.promiseFor(setIndex)
 	p.until = max(p.until, sentAt+int64(ttl)*second)
-	p.check(c.w, setIndex)
+	p.check(cs.w, setIndex)
 }
 
 // promiseFor returns the promise for the set at an index, and creates the promise if necessary.
-func (c *clients) promiseFor(setIndex raft.Index) *ttlPromise {
-	if c.promises[setIndex] == nil {
-		c.promises[setIndex] = &ttlPromise{}
+func (cs *clients) promiseFor(setIndex raft.Index) *ttlPromise {
+	if cs.ttlPromises[setIndex] == nil {
+		cs.ttlPromises[setIndex] = &ttlPromise{}
 	}
-	return c.promises[setIndex]
+	return cs.ttlPromises[setIndex]
 }
 
 // check fails if the key expired too early. A Stage is exempt, because a script ticks the servers'
@@ -77,7 +78,7 @@ func (p *ttlPromise) check(w *world, setIndex raft.Index) {
 
 // proposeExpiry proposes the command with which a leader deletes an expired key. It first registers the
 // command like a client's write, because the checker accepts only commands that someone has sent.
-func (c *clients) proposeExpiry(n *node, data []byte, propose func([]byte) error) error {
+func (cs *clients) proposeExpiry(n *node, data []byte, propose func([]byte) error) error {
 	cmd, err := kvstore.Decode(data)
 	if err != nil {
 		fail(codecRoundTrip, "the deletion of an expired key does not decode: %v", err)
@@ -85,47 +86,47 @@ func (c *clients) proposeExpiry(n *node, data []byte, propose func([]byte) error
 	del := cmd.Operations[0] // The command has only this operation.
 	op := &operation{
 		kind: opDel, key: string(del.Key), node: n,
-		conditional: del.Conditional, ifIndex: del.If, expiry: true,
+		conditional: del.Conditional, ifIndex: del.If, isExpiry: true,
 	}
-	c.register(op, data)
-	c.commands[op.sum].sent++
+	cs.register(op, data)
+	cs.ledger.commands[op.sum].sent++
 	err = propose(data)
 	if err != nil {
-		c.recordRejection(op)
+		cs.recordRejection(op)
 		return err
 	}
-	c.w.hashEvent("deletes an expired key", n, op.sum)
-	c.w.printf("%v deletes the expired key %s", n, op.key)
+	cs.w.hashEvent("deletes an expired key", n, op.sum)
+	cs.w.printf("%v deletes the expired key %s", n, op.key)
 	return nil
 }
 
 // recordExpiry records that the deletion of an expired key was applied. The argument deleted is
 // false if the command had no effect, because the key had changed in the meantime.
-func (c *clients) recordExpiry(op *operation, deleted bool) {
+func (cs *clients) recordExpiry(op *operation, deleted bool) {
 	if !deleted {
-		c.w.marks.hit(markSavedFromExpiry)
+		cs.w.marks.hit(markSavedFromExpiry)
 		return
 	}
-	c.w.marks.hit(markExpired)
-	p := c.promiseFor(op.ifIndex)
-	p.expiredAt = c.w.now
-	p.check(c.w, op.ifIndex)
+	cs.w.marks.hit(markExpired)
+	p := cs.promiseFor(op.ifIndex) // The deletion's condition is the index of the set that has expired.
+	p.expiredAt = cs.w.now
+	p.check(cs.w, op.ifIndex)
 }
 
 // renew has a server restart a key's TTL. Only the leader runs TTL timers, and a renewal adds no log
 // entry. So the server first confirms that it is still the leader, with ReadAsLeader.
-func (c *clients) renew(op *operation, then func(*operation)) {
+func (cs *clients) renew(op *operation, then func(*operation)) {
 	n := op.node
-	c.w.hashEvent("is asked to renew", n, uint64(len(c.history)))
-	c.w.printf("client asks: %v", op)
+	cs.w.hashEvent("is asked to renew", n, uint64(len(cs.history)))
+	cs.w.printf("client asks: %v", op)
 	n.handleInput(func() {
-		n.replica.ReadAsLeader(func(err error) { c.finishRenewal(op, err, then) })
+		n.replica.ReadAsLeader(func(err error) { cs.finishRenewal(op, err, then) })
 	})
 }
 
 // finishRenewal renews the key if the server has confirmed its leadership, in which case err is
 // nil. It then gives the result to the client.
-func (c *clients) finishRenewal(op *operation, err error, then func(*operation)) {
+func (cs *clients) finishRenewal(op *operation, err error, then func(*operation)) {
 	var setIndex raft.Index
 	var ttl int
 	var settled bool // The result is not settled while the key's deletion is in flight.
@@ -136,12 +137,12 @@ func (c *clients) finishRenewal(op *operation, err error, then func(*operation))
 		const anyIndex = 0 // The renewal has no condition.
 		setIndex, ttl, settled = op.node.store.Renew(op.key, anyIndex)
 		if !settled {
-			c.w.marks.hit(markRenewalWaits)
+			cs.w.marks.hit(markRenewalWaits)
 		}
 	case !rejected:
 		fail(trueResults, "a renewal ends in %v", err)
 	}
-	clientWaits := c.recordReturn(op)
+	clientWaits := cs.recordResponse(op)
 	if !clientWaits {
 		return
 	}
@@ -151,10 +152,10 @@ func (c *clients) finishRenewal(op *operation, err error, then func(*operation))
 		op.result.Index = setIndex
 	}
 	if settled && ttl > 0 {
-		c.w.marks.hit(markRenewed)
-		c.recordTTLPromise(setIndex, op.sentAt, ttl)
+		cs.w.marks.hit(markRenewed)
+		cs.recordTTLPromise(setIndex, op.sentAt, ttl)
 	}
-	c.finish(op, then)
+	cs.endWait(op, then)
 }
 
 // checkExpiry checks that all keys with a TTL are deleted once nobody renews them. If a delayed

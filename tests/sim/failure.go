@@ -21,11 +21,11 @@ type Failure struct {
 	Virtual int64  // virtual time of the failure, in µs
 }
 
-// failure turns a recovered panic into a Failure. A panic that is no failed check is a bug in the
-// simulated code, and counts as a wrong result.
+// failure turns a recovered panic into a Failure. A check fails by panicking with a failedCheck. Any
+// other panic is a bug in the simulated code, and counts as a wrong result.
 func (w *world) failure(caught any) *Failure {
 	if failed, ok := caught.(failedCheck); ok {
-		return &Failure{Kind: failed.kind, Check: string(failed.check), Detail: failed.detail, Virtual: w.now}
+		return &Failure{Kind: failed.kind, Check: string(failed.property), Detail: failed.detail, Virtual: w.now}
 	}
 	detail := fmt.Sprintf("%v\n%s", caught, debug.Stack())
 	return &Failure{Kind: verdict.WrongResult, Check: "panic", Detail: detail, Virtual: w.now}
@@ -48,7 +48,7 @@ func (w *world) judge(action func()) *Failure {
 	f := w.try(action)
 	switch {
 	case f == nil:
-		return w.slowness
+		return w.slowness // Slowness does not panic, so that the run can go on (see failSpeed).
 	case f.Kind == verdict.NoProgress:
 		// The run cannot reach its final checks, but the results until now must still be right.
 		wrongResult := w.try(w.checkResults)

@@ -8,7 +8,8 @@ import (
 )
 
 // This file schedules all faults, and injects those that hit a process or a disk. Read beginFaults
-// for an overview.
+// for an overview. The profile says how often each fault strikes. The odds and durations that are
+// written here are just choices.
 
 // beginFaults schedules every fault that the profile enables.
 func (w *world) beginFaults() {
@@ -16,13 +17,14 @@ func (w *world) beginFaults() {
 	if p.growth != allFounders || p.changeEvery > 0 {
 		w.beginReconciling()
 	}
+	const timeToGrow = 2 * second
 	delay := int64(0)
 	if p.growth == growsBeforeFaults {
-		delay = 2 * second
+		delay = timeToGrow
 	}
 	w.schedule(delay, func() {
 		w.repeat(p.partitionEvery, w.partition)
-		w.repeat(p.parkEvery, w.park)
+		w.repeat(p.holdBackEvery, w.holdBackMessages)
 		w.repeat(p.swizzleEvery, w.swizzle)
 		w.repeat(p.crashEvery, w.crashOne)
 		w.repeat(p.allCrashEvery, w.crashAll)
@@ -30,8 +32,8 @@ func (w *world) beginFaults() {
 		w.repeat(p.pauseEvery, w.pause)
 		w.repeat(p.diskFailEvery, w.failDisk)
 		w.repeat(p.corruptEvery, w.corrupt)
-		w.repeat(p.fullEvery, w.fillDisk)
-		w.repeat(p.slowEvery, w.slowDisk)
+		w.repeat(p.diskFullEvery, w.fillDisk)
+		w.repeat(p.slowDiskEvery, w.slowDownDisk)
 		w.repeat(p.changeEvery, w.changeMembers)
 		w.repeat(p.raiseEvery, w.raiseVersion)
 		w.repeat(second, w.callFromForeignCluster)
@@ -46,7 +48,7 @@ func (w *world) repeat(mean int64, happen func()) {
 		return
 	}
 	w.schedule(w.rand.exponential(mean), func() {
-		if !w.faultFree {
+		if !w.faultsEnded {
 			happen()
 			w.repeat(mean, happen)
 		}
@@ -57,7 +59,7 @@ func (w *world) repeat(mean int64, happen func()) {
 // called, because endFaults has decided which faults remain.
 func (w *world) scheduleFaultEnd(delay int64, end func()) {
 	w.schedule(delay, func() {
-		if !w.faultFree {
+		if !w.faultsEnded {
 			end()
 		}
 	})
@@ -69,7 +71,7 @@ func (w *world) crashOne() {
 	if !n.up {
 		return
 	}
-	if w.rand.perMille(w.profile.stops) {
+	if w.rand.perMille(w.profile.stopShare) {
 		n.stop()
 	} else {
 		n.crash(crashAnytime)
@@ -85,8 +87,9 @@ func (w *world) crashAll() {
 	}
 }
 
-// sendHints tells a share (per mille) of the other servers that a server's process has ended. The
-// server may be running again by the time that a hint arrives.
+// sendHints gives a share (per mille) of the other servers the hint that a server's process has ended.
+// A follower with that hint need not wait for its election timeout. The server may be running again
+// by the time that a hint arrives, which makes the hint false.
 func (w *world) sendHints(about *node, share int) {
 	for _, n := range w.nodes {
 		getsHint := n != about && n.up && w.rand.perMille(share)
@@ -96,7 +99,8 @@ func (w *world) sendHints(about *node, share int) {
 		delay := w.network.delay(requestVote) // A hint travels as long as any request.
 		w.scheduleInGeneration(delay, n, func() {
 			// A false hint is a fault, so no false hint may arrive in the recovery phase.
-			if !w.faultFree || !about.up {
+			isTrue := !about.up
+			if isTrue || !w.faultsEnded {
 				n.suspect(about)
 			}
 		})
@@ -119,11 +123,12 @@ func (w *world) sendFalseHints() {
 func (w *world) pause() {
 	n := w.anyNodeOrLeader()
 	w.marks.hit(markPaused)
-	n.pausedUntil = min(w.profile.faultTime, w.now+w.rand.exponential(w.profile.pauseMean))
+	duration := w.rand.exponential(w.profile.pauseMean)
+	n.pausedUntil = min(w.now+duration, w.profile.faultsEndAt)
 	w.traceEvent("FAULT: paused for µs", n, uint64(n.pausedUntil-w.now))
 }
 
-// errDisk is the error of every disk operation that the simulator makes fail.
+// errDisk is the injected I/O error. A full disk and a power cut have errors of their own.
 var errDisk = errors.New("input/output error")
 
 // failDisk picks a server and a kind of disk operation, and makes the next such operation fail.
@@ -132,9 +137,9 @@ func (w *world) failDisk() {
 	if !n.up {
 		return
 	}
-	n.diskBroken = true
+	n.process.diskFaultArmed = true
 	op := drawFrom(w.rand,
-		simdisk.OpSync, simdisk.OpSync,
+		simdisk.OpSync, simdisk.OpSync, // twice as likely as each of the others
 		simdisk.OpWrite,
 		simdisk.OpAllocate, // the creation of the next WAL segment
 		simdisk.OpRename,   // the rename of a snapshot or a segment
@@ -157,13 +162,14 @@ func (w *world) fillDisk() {
 	w.marks.hit(markDiskFull)
 	n.disk.Full = drawFrom(w.rand, simdisk.NoGrowth, simdisk.NoWrites)
 	w.traceEvent("FAULT: its disk is full", n)
-	w.schedule(w.rand.exponential(w.profile.fullMean), func() { n.disk.Full = simdisk.HasRoom })
+	w.schedule(w.rand.exponential(w.profile.diskFullMean), func() { n.disk.Full = simdisk.HasRoom })
 }
 
-// slowDisk makes a random server's disk slow, or makes it hang, for a while.
-func (w *world) slowDisk() {
+// slowDownDisk makes a random server's disk slow, or makes it hang, for a while.
+func (w *world) slowDownDisk() {
 	n := w.anyNodeOrLeader()
-	if w.rand.oneIn(3) {
+	hangs := w.rand.oneIn(3)
+	if hangs {
 		w.marks.hit(markDiskHung)
 		w.traceEvent("FAULT: its disk hangs", n)
 		n.logStalled, n.snapshotsStalled = true, true
@@ -175,8 +181,8 @@ func (w *world) slowDisk() {
 	w.traceEvent("FAULT: its disk is slow", n)
 }
 
-// maybeBeginLargeBatch sometimes postpones the next Flush of a candidate that has requested votes. The
-// inputs that arrive until that Flush form a large batch.
+// maybeBeginLargeBatch sometimes postpones the next Flush of a candidate that has requested votes. A
+// replica acts on its inputs only in a Flush, so the inputs that arrive until then form a large batch.
 //
 // A server that is held up, by a slow call or by the garbage collector, handles everything that
 // arrived meanwhile in one batch. A candidate's batch is the most eventful: the candidate may win
@@ -184,16 +190,17 @@ func (w *world) slowDisk() {
 // commands, clients send a few writes to the candidate during the batch.
 func (n *node) maybeBeginLargeBatch() {
 	w := n.w
-	if n.inLargeBatch() || w.now >= w.profile.faultTime {
+	if n.inLargeBatch() || w.now >= w.profile.faultsEndAt {
 		return
 	}
 	// A candidate sends its RequestVotes once its new term is durable.
-	requestedVotes := n.view.State == raft.Candidate && n.model.durable.term == n.view.Term
-	if !requestedVotes || !w.rand.perMille(w.profile.largeBatches) {
+	requestedVotes := n.view.State == raft.Candidate && n.diskModel.durable.term == n.view.Term
+	if !requestedVotes || !w.rand.perMille(w.profile.largeBatchShare) {
 		return
 	}
 	w.marks.hit(markLargeBatch)
-	n.batchUntil = min(w.profile.faultTime, w.now+w.rand.between(10, 6*electionTicks)*tickPeriod)
+	ticks := w.rand.between(10, 6*electionTicks)
+	n.batchUntil = min(w.now+ticks*tickPeriod, w.profile.faultsEndAt)
 	duration := n.batchUntil - w.now
 	w.traceEvent("FAULT: it does not Flush for µs", n, uint64(duration))
 	const writes = 4
@@ -206,7 +213,9 @@ func (n *node) inLargeBatch() bool { return n.w.now < n.batchUntil }
 
 // anyNodeOrLeader returns a random server, with a bias toward the leader.
 func (w *world) anyNodeOrLeader() *node {
-	if leader := w.leader(); leader != nil && w.rand.oneIn(3) {
+	const leaderOneIn = 3
+	leader := w.leader()
+	if leader != nil && w.rand.oneIn(leaderOneIn) {
 		return leader
 	}
 	return w.anyNode()

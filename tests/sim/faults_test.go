@@ -21,7 +21,7 @@ func TestEachServerOfARingHearsAnotherMajority(t *testing.T) {
 			t.Run(fmt.Sprintf("%d servers, one way %v", nodes, oneWay), func(t *testing.T) {
 				w := stillWorld(nodes, profile{oneWay: oneWay})
 
-				formed := w.ring()
+				formed := w.formRing()
 
 				require.True(t, formed)
 				var majorities [][]*node

@@ -6,8 +6,8 @@ import (
 )
 
 // This file simulates calls that reach the wrong server. That happens when a replacement server
-// takes over the address of a wiped server, or when another cluster has the same address on record.
-// The production handshake must reject such calls.
+// takes over the address of a server whose disk was wiped, or when another cluster has the same address
+// on record. The production handshake, rpc.Meet, must reject such calls.
 
 // These are the cluster IDs that the handshake compares.
 const (
@@ -26,7 +26,7 @@ func (n *node) identity() rpc.Identity { return rpc.Identity{Cluster: thisCluste
 
 // dial returns the server that receives a call to the given ID. Normally that is the server with
 // this ID. A replacement at the same address receives the call only if the handshake wrongly
-// succeeds.
+// succeeds. dial also checks that the handshake does not reject the intended server.
 func (nw *network) dial(from *node, to raft.NodeID) *node {
 	intended := nw.w.find(to)
 	reached := nw.serverAtAddressOf(intended)
@@ -80,7 +80,7 @@ func (w *world) callFromForeignCluster() {
 	for i := raft.Index(1); i <= last; i++ {
 		args.Entries = append(args.Entries, raft.Entry{Index: i, Term: args.Term, Kind: raft.EntryNoop})
 	}
-	w.check.trackReceivedEntries(n, 1, last)
+	w.checker.trackReceivedEntries(n, 1, last) // The checker will compare the whole log.
 	ignoreReply := func(raft.AppendEntriesReply) {}
 	n.handleInput(func() { n.replica.AppendEntries(args, ignoreReply) })
 }

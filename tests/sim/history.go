@@ -7,7 +7,8 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// This file checks at the end of a run that the clients' history is linearizable.
+// This file checks at the end of a run that the clients' history is linearizable. The history consists
+// of all operations that the clients have sent, with their results.
 
 // historyTimeout limits the check of one key's history. Exceeding it fails the run. The limit is in
 // real time, so it is far longer than a check takes even on an overloaded machine.
@@ -39,32 +40,41 @@ var registerModel = porcupine.Model{
 //
 // A write with an idempotency key appears wherever it changed the store. checkKeyedLinearizable checks
 // how its attempts relate to that execution.
-func (c *clients) checkHistory() {
-	c.checkKeyedLinearizable()
+func (cs *clients) checkHistory() {
+	cs.checkKeyedLinearizable()
+	cs.countLostWrites()
+
 	var keys []string // The keys of byKey, in a deterministic order.
 	byKey := map[string][]porcupine.Operation{}
 	add := func(op *operation, from, to int64) {
 		if byKey[op.key] == nil {
 			keys = append(keys, op.key)
 		}
-		timed := porcupine.Operation{ClientId: op.client, Input: op, Call: from, Return: to}
-		byKey[op.key] = append(byKey[op.key], timed)
+		interval := porcupine.Operation{ClientId: op.client, Input: op, Call: from, Return: to}
+		byKey[op.key] = append(byKey[op.key], interval)
 	}
-	for _, write := range c.effects {
-		if write.changed {
+	for _, write := range cs.ledger.commits {
+		if write.changedStore {
 			add(write.op, write.at, write.at)
 		}
 	}
-	for _, op := range c.history {
-		switch {
-		case op.kind == opGet && op.outcome == outcomeDone:
+	for _, op := range cs.history {
+		if op.kind == opGet && op.outcome == outcomeDone {
 			add(op, op.calledAt, op.returnedAt)
-		case op.kind == opSet && op.unknown && c.commands[op.sum].committed == 0:
-			c.w.marks.hit(markWriteLost)
 		}
 	}
 	for _, key := range keys {
 		checkHistoryOfKey(key, byKey[key])
+	}
+}
+
+// countLostWrites hits a coverage mark for each set that a server reported as having an unknown outcome,
+// and that was never committed.
+func (cs *clients) countLostWrites() {
+	for _, op := range cs.history {
+		if op.kind == opSet && op.serverSaidUnknown && cs.ledger.commands[op.sum].committed == 0 {
+			cs.w.marks.hit(markWriteLost)
+		}
 	}
 }
 

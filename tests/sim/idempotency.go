@@ -15,6 +15,12 @@ import (
 // retry. A write may also carry a position, which is an index that was committed before the first
 // attempt. The position lets the store reject a retry that comes after it has forgotten the result.
 
+// keyedWrites records all keyed writes of a run.
+type keyedWrites struct {
+	writes     []*keyedWrite
+	executions []raft.Index // the indexes at which a keyed write took effect, or failed its condition
+}
+
 // keyedWrite is a write with an idempotency key. Each attempt is a separate operation.
 type keyedWrite struct {
 	name    string // the idempotency key, which also names the write in failures
@@ -44,82 +50,82 @@ const (
 
 // drawHasIdempotencyKey decides whether a write gets an idempotency key. In a run with mixed
 // versions, clients use no keys until a cluster version that supports them is committed.
-func (c *clients) drawHasIdempotencyKey() bool {
-	p := &c.w.profile
+func (cs *clients) drawHasIdempotencyKey() bool {
+	p := &cs.w.profile
 	mixedVersions := p.raiseEvery != 0
-	raised := newestConfiguration(c.w.check.configurations).Version >= kvstore.IdempotencyVersion
+	raised := newestConfiguration(cs.w.checker.configurations).Version >= kvstore.IdempotencyVersion
 	if mixedVersions && !raised {
 		return false
 	}
-	return c.w.rand.perMille(p.keyed)
+	return cs.w.rand.perMille(p.keyedShare)
 }
 
 // beginKeyed chooses the key, value, condition and position that all attempts of a write share. It
 // then sends the first attempt.
-func (c *clients) beginKeyed(op *operation) {
-	w := c.w
+func (cs *clients) beginKeyed(op *operation) {
+	w := cs.w
 	write := op.keyed
-	c.clock++
-	write.name = fmt.Sprintf("i%d", c.clock)
-	write.calledAt = c.clock
+	cs.clock++
+	write.name = fmt.Sprintf("i%d", cs.clock)
+	write.calledAt = cs.clock
 	write.sentAt = w.now
 	if op.kind == opSet {
 		op.value = write.name
 	}
 	if w.rand.oneIn(keyedConditionOneIn) {
-		op.conditional, op.ifIndex = true, c.keyIndex[op.key]
+		op.conditional, op.ifIndex = true, cs.seenKeyIndex[op.key]
 	}
 	write.request.ID = kvstore.NewRequestID(write.name, op.operations())
-	write.request.Window = uint32(w.profile.window)
-	if !w.rand.oneIn(noPositionOneIn) {
-		write.request.Position, write.request.HasPosition = c.lastKnown, true
+	write.request.Window = uint32(w.profile.rememberedKeyed)
+	hasPosition := !w.rand.oneIn(noPositionOneIn)
+	if hasPosition {
+		write.request.Position, write.request.HasPosition = cs.highestSeen, true
 	}
-	c.keyed = append(c.keyed, write)
-	c.retryKeyed(op, maxKeyedAttempts)
+	cs.keyed.writes = append(cs.keyed.writes, write)
+	cs.attemptKeyed(op, maxKeyedAttempts)
 }
 
-// retryKeyed sends attempts until the write has a final result or no attempts are left. An attempt
+// attemptKeyed sends attempts until the write has a final result or no attempts are left. An attempt
 // that times out is not cancelled, and some attempts are duplicated. Copies of the write therefore
 // keep arriving after the client has begun its next operation.
-func (c *clients) retryKeyed(op *operation, attemptsLeft int) {
-	w := c.w
+func (cs *clients) attemptKeyed(op *operation, attemptsLeft int) {
+	w := cs.w
 	// The client goes on when the attempt ends or times out, whichever happens first.
 	next := sync.OnceFunc(func() {
-		if op.keyed.returnedAt > 0 || attemptsLeft == 1 {
-			c.scheduleOperation(op.client)
+		hasFinalResult := op.keyed.returnedAt > 0
+		if hasFinalResult || attemptsLeft == 1 {
+			cs.scheduleOperation(op.client)
 			return
 		}
-		w.schedule(w.rand.exponential(keyedRetryDelay), func() { c.retryKeyed(op, attemptsLeft-1) })
+		w.schedule(w.rand.exponential(keyedRetryDelay), func() { cs.attemptKeyed(op, attemptsLeft-1) })
 	})
-	c.sendKeyed(*op, next)
+	cs.sendKeyed(*op, next)
 	w.schedule(w.profile.clientTimeout, next)
 	if w.rand.oneIn(keyedCopyOneIn) {
-		sendCopy := func() { c.sendKeyed(*op, func() {}) } // No client waits for the copy.
-		w.schedule(w.rand.exponential(w.profile.copyDelay), sendCopy)
+		sendCopy := func() { cs.sendKeyed(*op, func() {}) } // No client waits for the copy.
+		w.schedule(w.rand.exponential(w.profile.keyedCopyDelay), sendCopy)
 	}
 }
 
-// sendKeyed sends one attempt, either straight to a server or through a node that retries it (see
-// noderetries.go). It takes op by value, because each attempt needs an operation of its own.
-func (c *clients) sendKeyed(op operation, then func()) {
-	w := c.w
-	if w.faultFree {
+// sendKeyed sends one attempt, either straight to a server or through a server's retry loop (see
+// serverretries.go). It takes op by value, because each attempt needs an operation of its own.
+func (cs *clients) sendKeyed(op operation, then func()) {
+	w := cs.w
+	if w.faultsEnded {
 		return
 	}
-	op.node = w.nodes[c.leaderHints[op.client]]
-	if w.rand.oneIn(strayAttemptOneIn) || !op.node.up {
-		op.node = w.anyNode()
-	}
-	send := c.submit
-	if w.rand.perMille(w.profile.accepted) {
-		op.accepted = new(acceptedWrite)
-		send = c.accept
+	op.node = cs.drawServerForWrite(op.client)
+	send := cs.submit
+	if w.rand.perMille(w.profile.serverRetryShare) {
+		op.serverRetried = &serverRetriedWrite{}
+		send = cs.submitWithServerRetries
 	}
 	send(&op, func(*operation) { then() })
 }
 
 // recordResult records the first result that reaches the client as the final result, which ends the
-// retries. Every outcome except UnknownSession is final, even StalePosition.
+// retries. Even StalePosition is final, because a retry would get it again. UnknownSession is not: it
+// says only that the store has evicted the session of a server that retried this attempt.
 func (write *keyedWrite) recordResult(op *operation) {
 	if write.returnedAt == 0 && op.result.Outcome != kvstore.UnknownSession {
 		write.returnedAt = op.returnedAt

@@ -11,17 +11,17 @@ import (
 
 // jobQueue runs jobs one at a time, in order. A job is production code that performs a series of
 // file operations. It runs in a coroutine that pauses after a few operations, so that other events
-// can happen to the server in the middle of the job. The work between two pauses is a step.
+// can happen to the server in the middle of the job. The work between two pauses is a turn.
 type jobQueue struct {
 	n              *node
 	jobs           []job  // jobs that have not started
 	busy           bool   // whether a job has started and not finished
-	operationsLeft int    // file operations left in the current step
+	operationsLeft int    // file operations left in the current turn
 	blocked        func() // continues a job that waits for a stalled disk, or is nil
 
 	// These functions control the coroutine of the current job.
-	pause   func()                  // is called by the job, and ends the current step
-	resume  func() (struct{}, bool) // runs the next step, and returns false if the job has finished
+	pause   func()                  // is called by the job, and ends the current turn
+	resume  func() (struct{}, bool) // runs the next turn, and returns false if the job has finished
 	abandon func()                  // lets the job run to its end without further pauses
 }
 
@@ -57,25 +57,27 @@ func (q *jobQueue) startNext() {
 		q.pause = func() { yield(struct{}{}) }
 		j.run()
 	})
-	q.scheduleStep(j)
+	q.scheduleTurn(j)
 }
 
-// scheduleStep schedules the next step of j. If the disk is stalled, j waits until resumeDisk is
+// scheduleTurn schedules the next turn of j. If the disk is stalled, j waits until resumeDisk is
 // called.
-func (q *jobQueue) scheduleStep(j job) {
+func (q *jobQueue) scheduleTurn(j job) {
 	n := q.n
-	stalled := n.snapshotsStalled || (n.ownSnapshotsStalled && q == &n.snapshots.own)
+	writesOwnSnapshots := q == &n.snapshots.own
+	stalled := n.snapshotsStalled || (writesOwnSnapshots && n.ownSnapshotsStalled)
 	if stalled {
-		q.blocked = func() { q.scheduleStep(j) }
+		q.blocked = func() { q.scheduleTurn(j) }
 		return
 	}
-	delay := n.w.rand.exponential(n.w.profile.filesMean)
-	n.w.scheduleInGeneration(delay, n, func() { q.step(j) })
+	delay := n.w.rand.exponential(n.w.profile.jobPauseMean)
+	n.w.scheduleInGeneration(delay, n, func() { q.runTurn(j) })
 }
 
-// step lets j perform a few file operations. Sometimes the power fails, which crashes the server.
-// Sometimes an operation fails, which must affect only the snapshot file.
-func (q *jobQueue) step(j job) {
+// runTurn lets j perform a few file operations. Sometimes the power fails, which crashes the server.
+// Sometimes an operation fails, which must affect only the snapshot file. Once j has finished, runTurn
+// reports that to the replica, and starts the next job.
+func (q *jobQueue) runTurn(j job) {
 	const operationsInScript, maxOperations = 4, 8
 	n, w := q.n, q.n.w
 	q.operationsLeft = operationsInScript
@@ -83,7 +85,7 @@ func (q *jobQueue) step(j job) {
 		q.operationsLeft = 1 + w.rand.IntN(maxOperations)
 	}
 	disarm := n.failFileOperation()
-	n.cutPowerSoon(w.profile.fileCuts, q.operationsLeft)
+	n.cutPowerSoon(w.profile.powerCutShare, q.operationsLeft)
 
 	// The disk calls this hook before a file operation, from inside the job's coroutine.
 	n.disk.Before = func() {
@@ -101,7 +103,7 @@ func (q *jobQueue) step(j job) {
 	}
 	disarm()
 	if paused {
-		q.scheduleStep(j)
+		q.scheduleTurn(j)
 		return
 	}
 	q.busy = false
@@ -115,9 +117,10 @@ func (q *jobQueue) step(j job) {
 // The returned function removes the fault, so that it cannot hit the WAL later.
 func (n *node) failFileOperation() (disarm func()) {
 	w := n.w
-	if w.faultFree || !w.rand.perMille(w.profile.fileFaults) {
+	if w.faultsEnded || !w.rand.perMille(w.profile.fileErrorShare) {
 		return func() {}
 	}
+	// OpWrite is listed three times, to make it the most likely.
 	op := drawFrom(w.rand, simdisk.OpCreate, simdisk.OpWrite, simdisk.OpWrite, simdisk.OpWrite,
 		simdisk.OpSync, simdisk.OpSyncDir, simdisk.OpRename)
 	if n.disk.IsArmed(op) {

@@ -10,13 +10,14 @@ import (
 )
 
 // This file holds the worlds and helpers that the tests of this package share.
+
 // stillWorld returns a world whose servers have not been started.
 func stillWorld(nodes int, p profile) *world {
 	p.nodes, p.founders = nodes, nodes
 	p.clients = 1
 	p.keys = 1
 	p.segmentBytes = 4 << 10
-	p.raft = raft.Config{ElectionTicks: electionTicks, HeartbeatTicks: 5}
+	p.raft = raft.Config{ElectionTicks: electionTicks, HeartbeatTicks: simHeartbeatTicks}
 	return newWorld(Options{Seed: 1}, p)
 }
 
@@ -37,24 +38,24 @@ func quietWorld() *world {
 func committedWorld() (*world, *node) {
 	w := quietWorld()
 	n := w.nodes[0]
-	w.check.trackDurableSave(n, raft.Save{Seq: 1, Term: 2, Entries: []raft.Entry{entry(2, 2, "a")}})
-	w.check.committed = []commitment{
-		{entryID: n.model.durable.at(1), inTerm: 1},
-		{entryID: n.model.durable.at(2), inTerm: 2},
+	w.checker.trackDurableSave(n, raft.Save{Seq: 1, Term: 2, Entries: []raft.Entry{entry(2, 2, "a")}})
+	w.checker.committed = []commitment{
+		{entryID: n.diskModel.durable.at(1), inTerm: 1},
+		{entryID: n.diskModel.durable.at(2), inTerm: 2},
 	}
-	w.check.configurations = []configurationAt{{index: 1, Configuration: n.view.Configuration}}
-	n.model.submitted = n.model.durable.clone()
+	w.checker.configurations = []configurationAt{{index: 1, Configuration: n.view.Configuration}}
+	n.diskModel.submitted = n.diskModel.durable.clone()
 	return w, n
 }
 
 // busyWorld returns a world without faults, in which clients send requests, and its leader.
 func busyWorld(t *testing.T, seed uint64, nodes int) (w *world, leader *node) {
 	w = newWorld(Options{Seed: seed}, profile{
-		nodes: nodes, founders: nodes, faultTime: second,
-		raft: raft.Config{ElectionTicks: electionTicks, HeartbeatTicks: 5}, readTimeoutTicks: 200,
+		nodes: nodes, founders: nodes, faultsEndAt: second,
+		raft: raft.Config{ElectionTicks: electionTicks, HeartbeatTicks: simHeartbeatTicks}, readTimeoutTicks: 200,
 		delayMin: 500, delayMean: 1500, callDeadline: 200 * millisecond, refuseConnections: true,
 		diskMin: 100, diskMean: 300, segmentBytes: 64 << 10,
-		clients: 6, keys: 3, think: 120 * millisecond, clientTimeout: second, readShare: 400, removeShare: 50,
+		clients: 6, keys: 3, thinkTime: 120 * millisecond, clientTimeout: second, readShare: 400, deleteShare: 50,
 	})
 	t.Cleanup(func() { assert.Nil(t, w.slowness) })
 	w.begin()
@@ -65,10 +66,10 @@ func busyWorld(t *testing.T, seed uint64, nodes int) (w *world, leader *node) {
 }
 
 // failing runs f and returns the check that fails, or "" if no check fails.
-func failing(f func()) (failed check) {
+func failing(f func()) (failed property) {
 	defer func() {
 		if caught := recover(); caught != nil {
-			failed = caught.(failedCheck).check
+			failed = caught.(failedCheck).property
 		}
 	}()
 	f()

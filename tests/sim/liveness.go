@@ -23,7 +23,7 @@ func (w *world) checkRecovery() {
 	}
 	w.endFaults()
 	limit := w.now + w.recoveryTime()
-	w.beginReconciling()
+	w.beginReconciling() // The operator repairs the membership from now on.
 	hasLeader := func() bool {
 		w.writeAtFaultyLeader()
 		return w.establishedLeader() != nil
@@ -45,7 +45,7 @@ func (w *world) checkRecovery() {
 	// An attempt from the fault phase may have to time out before its server retries the write.
 	retryLimit := w.now + w.profile.clientTimeout + w.recoveryTime()
 	w.waitUntil(retryLimit, "a write that a server retries for its client never gets a result", func() bool {
-		return w.clients.allAcceptedFinished() && w.converged()
+		return w.clients.allServerRetriedFinished() && w.converged()
 	})
 	w.checkExpiry()
 	w.checkQuiet()
@@ -56,7 +56,7 @@ func (w *world) checkRecovery() {
 // with nothing to write could not notice that its disk hangs.
 func (w *world) writeAtFaultyLeader() {
 	leader := w.leader()
-	if leader != nil && w.keepsFault(leader) && !w.clients.isWaitingFor(leader) {
+	if leader != nil && w.staysFaulty(leader) && !w.clients.isWaitingFor(leader) {
 		w.clients.submitAndForget(opSet, leader)
 	}
 }
@@ -72,22 +72,28 @@ func (w *world) recoveryTime() int64 {
 			servers++ // A replacement for this server will have to join.
 		}
 	}
-	round := w.profile.slowRound() // This is 0 unless the run has slow hardware.
+	round := w.profile.slowRound() // Slow hardware adds this much to an RPC. It is 0 in other runs.
+
+	// The counts and times below are allowances that were chosen, and not proven bounds.
 	const elections = 10
 	// PatienceTicks may delay the elections twice: a leader first waits longer for a quorum, and then
 	// its followers wait longer for that leader.
 	patience := int64(w.profile.raft.PatienceTicks) * tickPeriod
 	forElections := elections*(w.maxElectionTimeout()+round) + 2*patience
 	const forOldCallsToTimeOut = 4 * second
+
 	// In the worst case, the leader sends the whole log with one entry per request. On slow
 	// hardware, it sends full batches.
 	const timePerEntry, slowBatches = 10 * millisecond, 10
-	longestLog := int64(len(w.check.variants))
+	longestLog := int64(len(w.checker.variants))
 	forReplication := longestLog*timePerEntry + slowBatches*round
+
 	// Every server may have to be added or removed.
-	forMembershipChanges := servers * (second + 4*round)
+	const roundsPerChange = 4
+	forMembershipChanges := servers * (second + roundsPerChange*round)
+
 	// A slow uplink is a fault until the packets that were queued on it have left.
-	forQueuedPackets := max(slices.Max(w.network.uplinks)-w.now, 0)
+	forQueuedPackets := max(slices.Max(w.network.uplinkBusyUntil)-w.now, 0)
 	return forQueuedPackets + forElections + forOldCallsToTimeOut + forReplication + forMembershipChanges
 }
 
@@ -122,7 +128,7 @@ func (w *world) reachesBy(limit int64, reached func() bool) bool {
 // recover are up and in its term. Otherwise it returns nil.
 func (w *world) establishedLeader() *node {
 	leader := w.leader()
-	if leader == nil || w.keepsFault(leader) {
+	if leader == nil || w.staysFaulty(leader) {
 		return nil
 	}
 	for _, n := range w.mustRecover() {
@@ -139,7 +145,7 @@ func (w *world) establishedLeader() *node {
 // of exactly the wanted servers, all as voters.
 func (w *world) hasWantedMembers() bool {
 	if w.survivors != nil {
-		return true
+		return true // The operator changes nothing if only a quorum recovers.
 	}
 	if slices.ContainsFunc(w.nodes, func(n *node) bool { return n.unrecoverable && !n.wiped }) {
 		return false
@@ -173,18 +179,19 @@ func (w *world) nothingPending() bool {
 		return false
 	}
 	otherMembers := len(leader.view.Configuration.Members) - 1
-	if len(leader.view.Peers) != otherMembers {
+	stillSendsToRemoved := len(leader.view.Peers) != otherMembers
+	if stillSendsToRemoved {
 		return false
 	}
 	if w.survivors != nil {
-		return !slices.ContainsFunc(w.survivors, func(n *node) bool { return n.operatorRequests > 0 })
+		return !slices.ContainsFunc(w.survivors, func(n *node) bool { return n.process.operatorRequests > 0 })
 	}
 	for _, n := range w.nodes {
 		if n.wiped {
 			continue
 		}
 		unawareOfRemoval := !n.wanted && w.knowsAMember(n) && n.view.RemovedAt == 0
-		if n.operatorRequests > 0 || unawareOfRemoval {
+		if n.process.operatorRequests > 0 || unawareOfRemoval {
 			return false
 		}
 	}
@@ -210,7 +217,7 @@ func (w *world) converged() bool {
 	}
 	last := leader.view.LastIndex
 	for _, n := range w.mustRecover() {
-		if n.view.LastIndex != last || n.view.LastApplied != last || n.model.durable.last() != last {
+		if n.view.LastIndex != last || n.view.LastApplied != last || n.diskModel.durable.last() != last {
 			return false
 		}
 	}
@@ -259,11 +266,11 @@ func (w *world) describeServers() (lines string) {
 		if !n.up {
 			s += ", down"
 		}
-		if w.keepsFault(n) {
+		if w.staysFaulty(n) {
 			s += ", stays faulty"
 		}
-		if n.operatorRequests > 0 {
-			s += fmt.Sprintf(", %d requests of the operator", n.operatorRequests)
+		if n.process.operatorRequests > 0 {
+			s += fmt.Sprintf(", %d requests of the operator", n.process.operatorRequests)
 		}
 		if v.State == raft.Leader && len(v.Peers) != len(w.nodes)-1 {
 			s += fmt.Sprintf(", %d peers", len(v.Peers))

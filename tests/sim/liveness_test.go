@@ -104,7 +104,7 @@ func TestRecoveredClusterKeepsItsLeader(t *testing.T) {
 		name        string
 		oldMessage  messageKind
 		termsAhead  raft.Term // how far the term of a wiped server is ahead of the leader's term
-		wantFailure check     // or empty if checkQuiet must pass
+		wantFailure property  // or empty if checkQuiet must pass
 	}{
 		{name: "no server has a later term", oldMessage: appendEntries, wantFailure: liveness},
 		{name: "a server has a later term", oldMessage: requestVote, termsAhead: 1},
@@ -145,7 +145,7 @@ func TestReplyIsAsOldAsItsCall(t *testing.T) {
 	tests := []struct {
 		name             string
 		sentInFaultPhase bool
-		wantFailure      check // or empty if checkQuiet must pass
+		wantFailure      property // or empty if checkQuiet must pass
 	}{
 		{name: "request from the fault phase", sentInFaultPhase: true},
 		{name: "request from the recovery phase", wantFailure: liveness},
@@ -164,9 +164,9 @@ func TestReplyIsAsOldAsItsCall(t *testing.T) {
 				leader.replica.Raft().HandleRequestVoteReply(follower.id, args, rep)
 			}
 
-			w.faultFree = !tt.sentInFaultPhase
+			w.faultsEnded = !tt.sentInFaultPhase
 			call(leader, follower.id, requestVote, voteCodec, args, handleReply, replyLate)
-			w.faultFree = true
+			w.faultsEnded = true
 			failure := failing(w.checkQuiet)
 
 			assert.Equal(t, tt.wantFailure, failure)
@@ -178,7 +178,7 @@ func TestReplyIsAsOldAsItsCall(t *testing.T) {
 func TestSurvivorsAreAQuorumAndNotAllServers(t *testing.T) {
 	for _, servers := range []int{3, 4, 5, 7} {
 		w := stillWorld(servers, profile{})
-		w.check.configurations = []configurationAt{{index: 1, Configuration: configurationOf(w.nodes)}}
+		w.checker.configurations = []configurationAt{{index: 1, Configuration: configurationOf(w.nodes)}}
 		corrupted := w.nodes[0]
 		corrupted.corruptedFiles = []string{"a file"}
 
@@ -188,7 +188,7 @@ func TestSurvivorsAreAQuorumAndNotAllServers(t *testing.T) {
 		assert.NotContains(t, survivors, corrupted)
 
 		uncommitted := raft.Entry{Index: 2, Kind: raft.EntryConfiguration}
-		w.nodes[1].model.unsynced = []raft.Save{{Entries: []raft.Entry{uncommitted}}}
+		w.nodes[1].diskModel.unsynced = []raft.Save{{Entries: []raft.Entry{uncommitted}}}
 		assert.Nil(t, w.drawSurvivors(), "an uncommitted configuration may need more servers")
 	}
 }
@@ -213,7 +213,7 @@ func TestPreVotesAreSwitchedOnOnlyIfSurvivorsDisagreeAboutVoters(t *testing.T) {
 	committed := n1.view.configurations
 	members := append(slices.Clone(n1.view.Configuration.Members), raft.Member{ID: "n4", Role: raft.Voter})
 	uncommitted := configurationAt{
-		index:         raft.Index(len(w.check.committed)) + 1,
+		index:         raft.Index(len(w.checker.committed)) + 1,
 		Configuration: raft.Configuration{Members: members},
 	}
 	n1.view.configurations = append(committed, uncommitted)
@@ -221,7 +221,7 @@ func TestPreVotesAreSwitchedOnOnlyIfSurvivorsDisagreeAboutVoters(t *testing.T) {
 	n1.view.configurations = committed
 
 	newest := committed[len(committed)-1]
-	n2.model.durable.entries = n2.model.durable.entries[:newest.index-1]
+	n2.diskModel.durable.entries = n2.diskModel.durable.entries[:newest.index-1]
 	assert.True(t, w.needsPreVote(), "n2 lacks the newest configuration")
 
 	w.survivors = nil

@@ -6,8 +6,9 @@ import (
 	"dbdb/raft"
 )
 
-// This file writes a server's Saves to the real WAL on its simulated disk, with delays and crashes
-// between the steps.
+// This file writes a server's Saves, the core's requests to make state durable, to the real WAL on its
+// simulated disk. A Save is queued, written, synced and then reported to the replica. Time passes
+// between these stages, and the server may crash.
 
 // logWriter implements replica.Disk with group commit, as package raft/node does: Saves queue up
 // while a write is in progress, and the next write takes all of them. The write and the sync are
@@ -30,18 +31,24 @@ type pendingSave struct {
 // Save implements replica.Disk. It only queues the Save, which a later event writes.
 func (l *logWriter) Save(save raft.Save, done func(error)) {
 	w := l.n.w
+	l.printSave(save)
+	w.checker.trackSubmittedSave(l.n, save)
+	l.queue = append(l.queue, pendingSave{save, done})
+	if len(l.batch) > 0 {
+		w.marks.hit(markSavesQueued)
+	}
+	l.scheduleWrite()
+}
+
+// printSave shows a Save in a script's transcript, or in a run that prints all its events.
+func (l *logWriter) printSave(save raft.Save) {
+	w := l.n.w
 	switch {
 	case w.isScripted() && w.stage.watch != nil:
 		w.stage.watch(saveEvent(l.n, save))
 	case w.options.All:
 		w.printf("%v (Save %d)", saveEvent(l.n, save), save.Seq)
 	}
-	w.check.checkSubmittedSave(l.n, save)
-	l.queue = append(l.queue, pendingSave{save, done})
-	if len(l.batch) > 0 {
-		w.marks.hit(markSavesQueued)
-	}
-	l.scheduleWrite()
 }
 
 // scheduleWrite schedules a write of all queued Saves, unless the disk is busy or stalled.
@@ -58,7 +65,12 @@ func (l *logWriter) scheduleWrite() {
 // current snapshot. The WAL does that when it writes a Save that has a snapshot.
 const snapshotSwitchOperations = 14
 
-// write writes all queued Saves to the WAL as one batch, and schedules their sync.
+// switchPowerCutFactor is how much more likely a power cut is during that switch than in other work
+// on snapshot files.
+const switchPowerCutFactor = 3
+
+// write writes all queued Saves to the WAL as one batch, and schedules their sync. The server may
+// crash during the write, or right after it.
 func (l *logWriter) write() {
 	w := l.n.w
 	l.batch, l.queue = l.queue, nil
@@ -71,10 +83,11 @@ func (l *logWriter) write() {
 	}
 	w.recorder.write("write %v", l.n)
 	w.traceDetail("writes Saves", l.n, saves[0].Seq, saves[len(saves)-1].Seq)
+
 	hasSnapshot := slices.ContainsFunc(saves, func(s raft.Save) bool { return s.Snapshot.Index > 0 })
 	segmentsBefore := 0
 	if hasSnapshot {
-		l.n.cutPowerSoon(3*w.profile.fileCuts, snapshotSwitchOperations)
+		l.n.cutPowerSoon(switchPowerCutFactor*w.profile.powerCutShare, snapshotSwitchOperations)
 		segmentsBefore = len(l.n.logFiles())
 	}
 	err := l.n.dir.Log().Write(saves...)
@@ -92,7 +105,7 @@ func (l *logWriter) write() {
 		w.marks.hit(markSegmentsRemoved)
 	}
 	l.scheduleSync()
-	if w.rand.perMille(w.profile.crashAtEdge) {
+	if w.rand.perMille(w.profile.crashPointShare) {
 		l.n.crash(crashAfterWrite)
 	}
 }
@@ -125,10 +138,10 @@ func (l *logWriter) sync() {
 	l.batch = nil
 	l.busy = false
 	for _, p := range batch {
-		w.check.trackDurableSave(l.n, p.save)
+		w.checker.trackDurableSave(l.n, p.save)
 	}
 	w.traceDetail("has synced Saves up to", l.n, batch[len(batch)-1].save.Seq)
-	if w.rand.perMille(w.profile.crashAtEdge) {
+	if w.rand.perMille(w.profile.crashPointShare) {
 		l.n.crash(crashAfterSync)
 		return
 	}
@@ -137,9 +150,9 @@ func (l *logWriter) sync() {
 		return
 	}
 	l.scheduleWrite()
-	if !l.busy && w.profile.markIdle {
+	if !l.busy && w.profile.writesIdleMarks {
 		const idleMarkDelay = 100 * millisecond
-		w.scheduleInGeneration(idleMarkDelay, l.n, l.markIdle)
+		w.scheduleInGeneration(idleMarkDelay, l.n, l.writeIdleMark)
 	}
 }
 
@@ -173,16 +186,16 @@ func (l *logWriter) report() bool {
 	return true
 }
 
-// markIdle appends an idle mark to the WAL. The mark tells recovery that the frame before it was
-// synced.
-func (l *logWriter) markIdle() {
+// writeIdleMark appends an idle mark to the WAL, unless another write has begun. The idle mark tells
+// recovery that the frame before it was synced.
+func (l *logWriter) writeIdleMark() {
 	if l.busy {
 		return
 	}
 	err := l.n.dir.Log().MarkIdle()
 	if err != nil {
-		l.n.w.check.checkWALError(l.n, err)
-		l.n.failed = err
+		l.n.w.checker.checkWALError(l.n, err)
+		l.n.process.diskError = err
 		l.n.finishStep()
 	}
 }
@@ -190,7 +203,7 @@ func (l *logWriter) markIdle() {
 // fail reports a disk error to the replica, and checks that the process then ends. It must end,
 // because the contents of the disk are unknown after a failed sync.
 func (l *logWriter) fail(err error) {
-	l.n.w.check.checkWALError(l.n, err)
+	l.n.w.checker.checkWALError(l.n, err)
 	l.n.w.marks.hit(markDiskFailed)
 	oldest := l.batch[0]
 	l.n.handleInput(func() { oldest.done(err) })
@@ -199,19 +212,22 @@ func (l *logWriter) fail(err error) {
 	}
 }
 
-// diskLatency draws how long the next sync takes.
+// diskLatency draws how long the next sync takes. A disk can be slow in three ways: throughout the
+// fault phase, for a while (see world.slowDownDisk), or because the run has slow hardware.
 func (n *node) diskLatency() int64 {
 	p := &n.w.profile
 	mean := p.diskMean
-	hasSlowDisk := n.place+1 == p.slowDisk
+	const slowDiskFactor = 10
+	hasSlowDisk := n.number() == p.slowDiskServer
 	if hasSlowDisk {
-		mean *= 10
+		mean *= slowDiskFactor
 	}
 	if n.w.now < n.slowUntil {
-		mean = max(mean, p.slowMean)
+		mean = max(mean, p.slowSyncMean)
 	}
 	latency := p.diskMin + n.w.rand.exponential(mean)
-	if n.place < p.fastDisks {
+	hasFastHardware := n.place < p.fastDisks
+	if hasFastHardware {
 		return latency
 	}
 	return max(latency, p.syncTime)

@@ -26,8 +26,8 @@ func newMark(name string) mark {
 }
 
 var (
-	// These situations arise when the log, the disk and the network run at different speeds. A frame
-	// is the unit in which the WAL writes one or more Saves.
+	// These marks count entries, Saves and packets that lag behind other events. A Save is a request
+	// to make state durable, and a frame is the unit in which the WAL writes one or more Saves.
 	markUncommittedTail = newMark("elections won with an uncommitted tail")
 	markGroupCommit     = newMark("several Saves in one frame")
 	markSavesQueued     = newMark("Saves queued behind a write")
@@ -51,19 +51,19 @@ var (
 	// These marks count servers that are cut off or delayed.
 	markPartition     = newMark("partitions")
 	markSlowUplink    = newMark("large packets on a slow uplink")
-	markParked        = newMark("links parked")
+	markHeldBack      = newMark("links parked")
 	markPaused        = newMark("servers paused")
 	markFalseHint     = newMark("running servers reported as down")
 	markDeposedReader = newMark("deposed leaders asked to read")
 	markStranded      = newMark("leaders cut off with a minority that reads")
 
-	// These marks count what happens to the clients' requests. An accepted write is a write that a
-	// node retries for its client (see noderetries.go).
+	// These marks count what happens to the clients' requests. The accepted writes are the writes that
+	// a server retries for its client (see serverretries.go).
 	markOutcomeUnknown   = newMark("writes of unknown outcome")
 	markConditionFailed  = newMark("conditions that failed")
 	markAnsweredAgain    = newMark("repeated writes answered with their first result")
 	markUnknownSession   = newMark("writes in forgotten sessions")
-	markAcceptedAgain    = newMark("accepted writes that were sent again")
+	markServerRetry      = newMark("accepted writes that were sent again")
 	markAnsweredInTheEnd = newMark("accepted writes whose results came after the faults")
 	markWriteLost        = newMark("writes of unknown outcome that were lost")
 	markFollowerRead     = newMark("reads served by followers")
@@ -112,14 +112,14 @@ var (
 	markDiskSlow           = newMark("disks slow for a while")
 	markDiskHung           = newMark("disks that hang for a while")
 
-	// These events are legal, but rare in production.
+	// These marks count unusual timing (see rare.go), and the clients' retries and pauses.
 	markEarlyElection  = newMark("election timers that fired early")
 	markEarlyHeartbeat = newMark("heartbeat timers that fired early")
 	markTickedTwice    = newMark("double ticks")
 	markSnapshotNow    = newMark("snapshots taken of a short log")
 	markLateSyncReport = newMark("syncs reported late")
 	markLateReply      = newMark("replies that left late")
-	markRepeated       = newMark("writes repeated")
+	markClientRetry    = newMark("writes repeated")
 	markCommittedAgain = newMark("writes committed more than once")
 	markClientsIdle    = newMark("pauses of all clients")
 
@@ -133,7 +133,7 @@ var (
 	_             = newMark("servers that hear no other until the end")
 	_             = newMark("disks that hang until the end")
 
-	// These marks count corner cases of elections, and of machines that are replaced or lost.
+	// These marks count corner cases of elections, and of disks and machines that are mixed up or lost.
 	markVoteRefusedForLog = newMark("votes refused because of the log")
 	markLargeBatch        = newMark("candidates whose Flush was late")
 	markLedBetweenFlushes = newMark("leaderships that began and ended between two Flushes")

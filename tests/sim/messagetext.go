@@ -62,7 +62,7 @@ func describeReply(from, to *node, args, reply any) Message {
 	case raft.AppendEntriesReply:
 		a := args.(raft.AppendEntriesArgs)
 		m.Term = r.Term
-		m.Text = fmt.Sprintf("term %d, refused", r.Term)
+		m.Text = fmt.Sprintf("term %d, refused", r.Term) // This text stays if the leader's term is over.
 		switch {
 		case r.Success:
 			m.Index = a.PrevLogIndex + raft.Index(len(a.Entries))
@@ -106,13 +106,14 @@ func labelOf(args any) string {
 	case raft.AppendEntriesArgs:
 		return choose(len(a.Entries) == 0, "Heartbeat", "AppendEntries")
 	}
+	// The type raft.TimeoutNowArgs, for example, gives the label TimeoutNow.
 	typeName := strings.TrimPrefix(fmt.Sprintf("%T", args), "raft.")
 	return strings.TrimSuffix(typeName, "Args")
 }
 
 // newMessage returns a Message that has no term, index or text yet.
 func newMessage(from, to *node, label string, body any) Message {
-	which := Select{Label: label, From: from.place + 1, To: to.place + 1}
+	which := Select{Label: label, From: from.number(), To: to.number()}
 	return Message{Select: which, from: from, to: to, body: body}
 }
 

@@ -3,7 +3,8 @@ package sim
 import "dbdb/raft"
 
 // This file is the neededLearner scenario (thesis §4.2.1 and §4.2.2). It checks that a cluster recovers
-// even if the only server that can win an election believes itself a learner. It takes three steps:
+// even if the only server that can win an election believes itself a learner, which is a member
+// without a vote. An attempt at the scenario takes three steps:
 //
 //  1. A leader promotes a learner to voter, but is isolated before any other server hears of it.
 //  2. A second leader is elected. Its first entry has the same index as the promotion, and reaches
@@ -39,12 +40,16 @@ const longestPromotion = 12 * electionTicks * tickPeriod
 // onAdd is called when the operator adds n. In the neededLearner scenario, it usually isolates n for
 // a while. That delays n's promotion until all other servers know n as a learner.
 func (w *world) onAdd(n *node) {
-	if !w.mayBeginPromotion() || w.check.isMember(n.id) || w.rand.oneIn(3) {
+	if !w.mayBeginPromotion() || w.checker.isMember(n.id) {
+		return
+	}
+	isolates := w.rand.twoInThree()
+	if !isolates {
 		return
 	}
 	w.isolate(n)
 	w.scheduleFaultEnd(w.rand.between(50, 600)*millisecond, func() {
-		if w.promotion == nil {
+		if w.promotion == nil { // An attempt that has begun meanwhile needs its partitions.
 			w.network.endPartitions()
 		}
 	})
@@ -52,13 +57,14 @@ func (w *world) onAdd(n *node) {
 
 // mayBeginPromotion reports whether a new attempt at the neededLearner scenario may begin.
 func (w *world) mayBeginPromotion() bool {
-	return w.profile.scenario == neededLearner && !w.faultFree && w.promotion == nil
+	return w.profile.scenario == neededLearner && !w.faultsEnded && w.promotion == nil
 }
 
-// onPromotion is called when a leader promotes a learner. It performs step 1: it isolates the leader
-// before any other server hears of the promotion.
+// onPromotion is called when a leader promotes a learner. It usually begins an attempt with step 1: it
+// isolates the leader before any other server hears of the promotion.
 func (w *world) onPromotion(leader *node, learner raft.NodeID) {
-	if !w.mayBeginPromotion() || w.rand.oneIn(4) {
+	const undisturbedOneIn = 4
+	if !w.mayBeginPromotion() || w.rand.oneIn(undisturbedOneIn) {
 		return
 	}
 	attempt := &promotion{learner: w.find(learner), promoter: leader}
@@ -71,7 +77,7 @@ func (w *world) onPromotion(leader *node, learner raft.NodeID) {
 // off from all servers except the learner.
 func (w *world) isolateSecondLeader(leader *node) {
 	attempt := w.promotion
-	if attempt == nil || w.faultFree {
+	if attempt == nil || w.faultsEnded {
 		return
 	}
 	knowsPromotion := leader == attempt.promoter || leader.view.Configuration.IsVoter(attempt.learner.id)
@@ -86,13 +92,15 @@ func (w *world) isolateSecondLeader(leader *node) {
 // destroyAfterFirstEntry performs step 3. It polls until an entry of the second leader's term is
 // durable on the learner, and then destroys that leader.
 func (w *world) destroyAfterFirstEntry(attempt *promotion, leader *node, term raft.Term) {
-	w.scheduleInGeneration(tickPeriod/2, leader, func() {
+	const pollInterval = tickPeriod / 2
+	w.scheduleInGeneration(pollInterval, leader, func() {
 		stillLeads := leader.view.State == raft.Leader && leader.view.Term == term
-		if w.faultFree || w.promotion != attempt || !stillLeads {
+		if w.faultsEnded || w.promotion != attempt || !stillLeads {
 			return
 		}
-		durable := &attempt.learner.model.durable
-		if durable.at(durable.last()).term != term {
+		durable := &attempt.learner.diskModel.durable
+		learnerHasEntry := durable.at(durable.last()).term == term
+		if !learnerHasEntry {
 			w.destroyAfterFirstEntry(attempt, leader, term)
 			return
 		}
@@ -109,7 +117,8 @@ func (w *world) endPromotion(attempt *promotion) {
 	}
 }
 
-// destroy destroys n's machine, if the cluster can afford to lose it. The operator then replaces n.
+// destroy destroys n's machine, if the cluster can afford to lose it. The loss counts as the corruption
+// of all of n's files, so the operator then replaces n.
 func (w *world) destroy(n *node) {
 	if !w.mayCorrupt(n) {
 		return
@@ -119,5 +128,5 @@ func (w *world) destroy(n *node) {
 	n.crash(crashAnytime)
 	w.corruptedDisks++
 	n.corruptedFiles = n.disk.Files()
-	n.markUnrecoverable()
+	n.setUnrecoverable()
 }

@@ -24,14 +24,14 @@ func (op *operation) String() string {
 		text = "get " + op.key
 	case opRenew:
 		text = "renew " + op.key
-	case opOpen:
+	case opOpenSession:
 		text = "open a session"
 	}
 	if op.conditional {
 		text += fmt.Sprintf(" if its index is %d", op.ifIndex)
 	}
-	if op.session > 0 {
-		text += fmt.Sprintf(", number %d of session %d", op.seq, op.session)
+	if op.session.id > 0 {
+		text += fmt.Sprintf(", number %d of session %d", op.session.seq, op.session.id)
 	}
 	if op.node != nil {
 		text += " at " + string(op.node.id)
@@ -49,9 +49,9 @@ func (op *operation) resultText() string {
 		return outcomeNames[op.result.Outcome]
 	case op.outcome == outcomeRejected:
 		return "not done"
-	case op.outcome == outcomePending && op.unknown:
+	case op.outcome == outcomeUnknown && op.serverSaidUnknown:
 		return "outcome unknown"
-	case op.outcome == outcomePending:
+	case op.outcome == outcomeUnknown:
 		return "no answer"
 	case op.kind == opGet:
 		return choose(op.value == "", "nothing there", op.value)

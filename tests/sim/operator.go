@@ -5,6 +5,18 @@ import "slices"
 // This file simulates the operator, who adds, removes and replaces servers and transfers the
 // leadership at random times. By the end of a run, the members must be the servers that the
 // operator wants.
+//
+// The operator first changes what it wants (node.wanted), and then sends a request. That request may
+// fail, so reconcileMembers keeps sending requests until the cluster agrees. The argument at is the
+// server that receives a request.
+
+// The operator sometimes sends a needless or misdirected request. The odds are just choices.
+const (
+	addMemberAgainOneIn = 20 // reconcileMembers has nothing to do, and adds a member again
+	askAnyServerOneIn   = 10 // a request goes to a random server instead of the leader
+	removeSelfOneIn     = 3  // a server is asked to remove itself
+	removeTwiceOneIn    = 4  // a removal is requested twice
+)
 
 // wantedNodes returns the servers that the operator wants as members.
 func (w *world) wantedNodes() []*node {
@@ -39,12 +51,12 @@ func (w *world) reconcileMembers() {
 	unwanted := slices.IndexFunc(w.nodes, func(n *node) bool { return !n.wanted && isMember(n) })
 	switch {
 	case missing >= 0:
-		w.add(leader, w.nodes[missing])
+		w.requestAdd(leader, w.nodes[missing])
 	case unwanted >= 0:
-		w.remove(leader, w.nodes[unwanted])
-	case !w.faultFree && w.rand.oneIn(20):
+		w.requestRemoval(leader, w.nodes[unwanted])
+	case !w.faultsEnded && w.rand.oneIn(addMemberAgainOneIn):
 		// Adding a server that is already a member must be harmless.
-		w.add(leader, drawFrom(w.rand, w.wantedNodes()...))
+		w.requestAdd(leader, drawFrom(w.rand, w.wantedNodes()...))
 	}
 }
 
@@ -52,7 +64,7 @@ func (w *world) reconcileMembers() {
 // committed.
 func (w *world) replaceUnrecoverable() {
 	for _, n := range w.nodes {
-		if n.unrecoverable && !n.wiped && !w.check.isMember(n.id) {
+		if n.unrecoverable && !n.wiped && !w.checker.isMember(n.id) {
 			w.marks.hit(markCorruptedReplaced)
 			w.wipe(n)
 		}
@@ -62,10 +74,10 @@ func (w *world) replaceUnrecoverable() {
 // changeMembers sends up to three random requests at once to one server, usually the leader.
 func (w *world) changeMembers() {
 	n := w.leader()
-	if n == nil || w.rand.oneIn(10) {
+	if n == nil || w.rand.oneIn(askAnyServerOneIn) {
 		n = w.anyNode()
 	}
-	requests := drawFrom(w.rand, 1, 1, 1, 2, 3)
+	requests := drawFrom(w.rand, 1, 1, 1, 2, 3) // A single request is the most likely.
 	for range requests {
 		if n.up {
 			w.changeOnce(n)
@@ -75,13 +87,13 @@ func (w *world) changeMembers() {
 
 // changeOnce sends one random request to the server at.
 func (w *world) changeOnce(at *node) {
-	// A run with corruption needs all its healthy servers (see mayCorrupt).
+	// One server must remain, and a run with corruption needs all its healthy servers (see mayCorrupt).
 	mayRemove := len(w.wantedNodes()) > 1 && w.profile.maxCorrupted == 0
 	hasSpare := len(w.nodes) < w.profile.maxNodes()
 	percentile := w.rand.IntN(100)
 	switch {
 	case percentile < 20:
-		w.transfer(at)
+		w.requestTransfer(at)
 	case percentile < 25:
 		w.removeUnknownServer(at)
 	case percentile < 50:
@@ -113,7 +125,7 @@ func (w *world) addRemovedServer(at *node) {
 	}
 	n := drawFrom(w.rand, removed...)
 	n.wanted = true
-	w.add(at, n)
+	w.requestAdd(at, n)
 }
 
 // replaceRandomMember removes a member, whose machine onRemovalResult will then give to a new server.
@@ -121,20 +133,20 @@ func (w *world) replaceRandomMember(at *node) {
 	n := drawFrom(w.rand, w.wantedNodes()...)
 	n.wanted = false
 	n.toBeReplaced = true
-	w.remove(at, n)
+	w.requestRemoval(at, n)
 }
 
 // removeRandomMember removes a member. It favors two hard cases: a server that is asked to remove
 // itself, and a request that is sent twice.
 func (w *world) removeRandomMember(at *node) {
 	n := drawFrom(w.rand, w.wantedNodes()...)
-	if at.wanted && w.rand.oneIn(3) {
+	if at.wanted && w.rand.oneIn(removeSelfOneIn) {
 		n = at
 	}
 	n.wanted = false
-	w.remove(at, n)
-	if w.rand.oneIn(4) && at.up {
-		w.remove(at, n)
+	w.requestRemoval(at, n)
+	if w.rand.oneIn(removeTwiceOneIn) && at.up {
+		w.requestRemoval(at, n)
 	}
 }
 
@@ -143,8 +155,9 @@ func (w *world) removeRandomMember(at *node) {
 func (w *world) wipe(n *node) {
 	// In the recovery phase, the operator replaces only servers that cannot start, and only if all
 	// servers are meant to recover.
-	allowed := !w.faultFree || (n.unrecoverable && w.survivors == nil)
-	if n.wiped || !allowed || len(w.nodes) == w.profile.maxNodes() {
+	allowed := !w.faultsEnded || (n.unrecoverable && w.survivors == nil)
+	hasSpare := len(w.nodes) != w.profile.maxNodes()
+	if n.wiped || !allowed || !hasSpare {
 		return
 	}
 	w.traceEvent("IS WIPED", n)
@@ -161,7 +174,7 @@ func (w *world) replaceMachine(n *node) {
 	replacement := newNode(w, len(w.nodes), n.name)
 	replacement.wanted = true
 	w.nodes = append(w.nodes, replacement)
-	w.clients.open = append(w.clients.open, nil)
+	w.clients.pending = append(w.clients.pending, nil) // No operation is pending at the new server.
 	w.marks.hit(markWiped)
 	replacement.start()
 }

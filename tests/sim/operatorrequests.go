@@ -10,22 +10,22 @@ import (
 // This file sends the operator's requests to a server, and checks their results. Each request must get
 // one result, and the result must be true. operator.go decides which requests to send.
 
-// sendOperatorRequest calls request as one step of server n, and passes the request's result to
+// sendOperatorRequest calls request as an input of server n, and passes the request's result to
 // onResult. The request must get exactly one result, unless n crashes.
 func (w *world) sendOperatorRequest(n *node, request func(done func(error)), onResult func(error)) {
 	results := 0
-	n.operatorRequests++
+	n.process.operatorRequests++
 	n.handleInput(func() {
 		request(func(err error) {
 			results++
 			if results > 1 {
 				fail(respondsOnce, "%v answers the operator twice", n)
 			}
-			n.operatorRequests--
+			n.process.operatorRequests--
 			onResult(err)
 		})
 	})
-	if n.up && n.operatorRequests > 1 {
+	if n.up && n.process.operatorRequests > 1 {
 		w.marks.hit(markChangeWaits)
 	}
 }
@@ -37,11 +37,11 @@ func isExpectedError(err error, others ...error) bool {
 	return slices.ContainsFunc(expected, func(target error) bool { return errors.Is(err, target) })
 }
 
-// add asks leader to add n as a learner. The leader promotes n by itself once n has caught up. The
+// requestAdd asks leader to add n as a learner. The leader promotes n by itself once n has caught up. The
 // operator may be wrong about who leads, and the request is then rejected.
-func (w *world) add(leader, n *node) {
-	w.onAdd(n)
-	w.hashEvent("is asked to add", leader, uint64(n.place+1))
+func (w *world) requestAdd(leader, n *node) {
+	w.onAdd(n) // A scenario may want to delay the promotion.
+	w.hashEvent("is asked to add", leader, uint64(n.number()))
 	w.printf("operator asks: add %v at %v", n, leader)
 	w.recorder.write("add %v at %v", n, leader)
 	request := func(done func(error)) { leader.replica.AddLearner(n.member(), done) }
@@ -52,9 +52,9 @@ func (w *world) add(leader, n *node) {
 	})
 }
 
-// remove asks leader to remove n.
-func (w *world) remove(leader, n *node) {
-	w.hashEvent("is asked to remove", leader, uint64(n.place+1))
+// requestRemoval asks leader to remove n.
+func (w *world) requestRemoval(leader, n *node) {
+	w.hashEvent("is asked to remove", leader, uint64(n.number()))
 	w.printf("operator asks: remove %v at %v", n, leader)
 	w.recorder.write("remove %v at %v", n, leader)
 	request := func(done func(error)) { leader.replica.RemoveServer(n.id, done) }
@@ -67,18 +67,15 @@ func (w *world) remove(leader, n *node) {
 func (w *world) onRemovalResult(leader, n *node, err error) {
 	switch {
 	case err == nil, errors.Is(err, raft.ErrUnknownMember):
-		w.check.checkStep(leader) // The checker may not have seen the commit of the removal yet.
-		confs := w.check.configurationsUpTo(leader.replica.Raft().Status().CommitIndex)
-		if len(confs) > 0 {
-			latest := confs[len(confs)-1]
-			_, isMember := latest.Member(n.id)
-			if isMember {
-				fail(trueResults,
-					"%v says of the removal of %v: %v; the configuration at %d, which is committed, has it",
-					leader, n, err, latest.index)
-			}
+		w.checker.checkStep(leader) // The checker may not have seen the commit of the removal yet.
+		commit := leader.replica.Raft().Status().CommitIndex
+		latest := newestConfiguration(w.checker.configurationsUpTo(commit))
+		if latest.has(n.id) {
+			fail(trueResults, "%v says of the removal of %v: %v; the configuration at %d, which is committed, has it",
+				leader, n, err, latest.index)
 		}
-		if n.toBeReplaced && !w.check.isMember(n.id) {
+		// A configuration that this leader does not know may have added n again.
+		if n.toBeReplaced && !w.checker.isMember(n.id) {
 			w.schedule(w.rand.between(0, 200)*millisecond, func() { w.wipe(n) })
 		}
 	case !isExpectedError(err, raft.ErrLastVoter):
@@ -86,9 +83,9 @@ func (w *world) onRemovalResult(leader, n *node, err error) {
 	}
 }
 
-// transfer asks n to transfer its leadership. The target is either left to n, or is a random
+// requestTransfer asks n to transfer its leadership. The target is either left to n, or is a random
 // server, which may be unable to lead.
-func (w *world) transfer(n *node) {
+func (w *world) requestTransfer(n *node) {
 	var to raft.NodeID // An empty ID lets n choose the target.
 	if w.rand.twoInThree() {
 		target := w.anyNode()
@@ -96,15 +93,15 @@ func (w *world) transfer(n *node) {
 		w.recorder.write("transfer to %v at %v", target, n)
 	}
 	w.traceEvent("is asked to transfer its leadership", n)
-	requestedAt := n.ticks
-	n.transferTicks = append(n.transferTicks, requestedAt)
+	requestedAt := n.process.ticks
+	n.process.transferTicks = append(n.process.transferTicks, requestedAt)
 	request := func(done func(error)) { n.replica.TransferLeadership(to, done) }
 	w.sendOperatorRequest(n, request, func(err error) {
-		k := slices.Index(n.transferTicks, requestedAt)
-		n.transferTicks = slices.Delete(n.transferTicks, k, k+1)
+		k := slices.Index(n.process.transferTicks, requestedAt)
+		n.process.transferTicks = slices.Delete(n.process.transferTicks, k, k+1)
 		leads := n.replica.Raft().State() == raft.Leader
 		switch {
-		case err == nil && leads && to != n.id:
+		case err == nil && leads && to != n.id: // Only a transfer to n itself may leave n the leader.
 			fail(trueResults, "%v says that it has transferred its leadership, and leads", n)
 		case err == nil && !leads:
 			w.marks.hit(markTransferDone)
@@ -117,15 +114,16 @@ func (w *world) transfer(n *node) {
 // transferElectionTimeouts is how many election timeouts the result of a leadership transfer may take.
 const transferElectionTimeouts = 10
 
-// checkTransferEnds checks that every leadership transfer succeeds or fails in time (thesis §3.10).
+// checkTransferEnds checks that every leadership transfer succeeds or fails in time (thesis §3.10). A
+// server in a large batch is exempt, because the simulator withholds its Flush.
 func (n *node) checkTransferEnds() {
-	if len(n.transferTicks) == 0 || n.inLargeBatch() {
+	if len(n.process.transferTicks) == 0 || n.inLargeBatch() {
 		return
 	}
 	const ticksForDelayedFlush = 5
 	limit := transferElectionTimeouts*n.w.profile.raft.ElectionTicks + ticksForDelayedFlush
-	oldestRequestAt := n.transferTicks[0]
-	waited := n.ticks - oldestRequestAt
+	oldestRequestAt := n.process.transferTicks[0]
+	waited := n.process.ticks - oldestRequestAt
 	if waited > limit {
 		failProgress(transferEnds, "%v has not answered after %d ticks", n, waited)
 	}

@@ -3,7 +3,8 @@ package sim
 import "fmt"
 
 // This file injects the faults that affect whole links. A link that is cut loses its packets, and a
-// link that is clogged delays them. Each direction between two servers is a separate link.
+// link that is clogged delays them. Each direction between two servers is a separate link. The
+// network's tables are indexed by the places of the sender and the receiver in world.nodes.
 
 // partitionShape says how a partition divides the servers.
 type partitionShape int
@@ -28,6 +29,9 @@ const (
 	rightSide
 )
 
+// ringOneIn says that one in this many partitions is a ring, in a run that has rings.
+const ringOneIn = 3
+
 // partition splits the network in a random way, and schedules the end of the partition.
 func (w *world) partition() {
 	shape := partitionShape(w.rand.IntN(int(numPartitionShapes)))
@@ -39,8 +43,8 @@ func (w *world) partition() {
 		w.network.endPartitions()
 	})
 	formedRing := false
-	if w.profile.rings && w.rand.oneIn(3) {
-		formedRing = w.ring()
+	if w.profile.rings && w.rand.oneIn(ringOneIn) {
+		formedRing = w.formRing()
 	}
 	if !formedRing {
 		w.splitNetwork(shape)
@@ -91,24 +95,25 @@ func (w *world) drawSides(shape partitionShape) []partitionSide {
 	return sides
 }
 
-// ring cuts the network so that each server hears a majority, but no two servers hear the same
+// formRing cuts the network so that each server hears a majority, but no two servers hear the same
 // majority (Jepsen's majorities-ring). It returns false if there are too few servers.
 //
 // The servers form a ring in random order. If links are cut in both directions, which needs at
 // least four servers, each server hears its nearest neighbours on both sides. Otherwise each
 // server hears the servers that follow it in the ring.
-func (w *world) ring() bool {
+func (w *world) formRing() bool {
 	order := w.wantedNodes()
 	n := len(order)
 	if n < 3 {
 		return false
 	}
 	shuffleSlice(w.rand, order)
-	near := (n/2 + 1) / 2 // So many neighbours on each side are enough for a majority.
+	// A server and n/2 others are a majority. So it needs half of those, rounded up, on each side.
+	near := (n/2 + 1) / 2
 	oneWay := w.profile.oneWay || n == 3
 	for i, from := range order {
 		for j, to := range order {
-			away := (i - j + n) % n // The sender is so many steps ahead of the receiver in the ring.
+			away := (i - j + n) % n // The sender is this far ahead of the receiver in the ring.
 			tooFar := min(away, n-away) > near
 			if oneWay {
 				tooFar = away > n/2
@@ -128,6 +133,7 @@ type linkEnds struct{ from, to int }
 // swizzle clogs random links one after another, and unclogs them in a different random order
 // (FoundationDB's swizzle-clog). Old packets then arrive together with much newer packets.
 func (w *world) swizzle() {
+	// Each pair of servers is chosen half of the time. With one-way faults, so is each direction.
 	var links []linkEnds
 	for a := range w.nodes {
 		for b := range a {
@@ -145,14 +151,14 @@ func (w *world) swizzle() {
 	w.marks.hit(markSwizzle)
 	w.hashEvent("FAULT: stops links one after the other", nil, uint64(len(links)))
 	w.printf("FAULT: %d links stop one after the other", len(links))
-	step := w.rand.between(10, 1500) * millisecond / int64(len(links))
+	interval := w.rand.between(10, 1500) * millisecond / int64(len(links))
 	shuffleSlice(w.rand, links) // The links are unclogged in this order.
 	clogOrder := w.rand.Perm(len(links))
-	allCloggedAt := w.now + int64(len(links))*step
+	allCloggedAt := w.now + int64(len(links))*interval
 	for turn, i := range clogOrder {
-		uncloggedAt := allCloggedAt + int64(i)*step
-		w.schedule(int64(turn)*step, func() {
-			if !w.faultFree {
+		uncloggedAt := allCloggedAt + int64(i)*interval
+		w.schedule(int64(turn)*interval, func() {
+			if !w.faultsEnded {
 				w.clog(links[i], uncloggedAt)
 			}
 		})
@@ -162,27 +168,29 @@ func (w *world) swizzle() {
 // clog holds back the packets on a link until the given time. It clogs both directions, unless the
 // profile asks for one-way faults.
 func (w *world) clog(l linkEnds, until int64) {
-	clogs := w.network.clogs
-	clogs[l.from][l.to] = max(clogs[l.from][l.to], until)
+	cloggedUntil := w.network.cloggedUntil
+	cloggedUntil[l.from][l.to] = max(cloggedUntil[l.from][l.to], until)
 	if !w.profile.oneWay {
-		clogs[l.to][l.from] = max(clogs[l.to][l.from], until)
+		cloggedUntil[l.to][l.from] = max(cloggedUntil[l.to][l.from], until)
 	}
 }
 
-// park holds back one kind of message on one link until park is called again. All other messages
-// pass, so an acknowledgement can arrive after the leadership that it belongs to has ended.
-func (w *world) park() {
-	w.network.unpark()
-	if len(w.nodes) < 2 || w.rand.oneIn(3) {
+// holdBackMessages releases the messages that its previous call has held back. It then usually holds
+// back one kind of message on one link. All other messages pass, so an acknowledgement can arrive after
+// the leadership that it belongs to has ended.
+func (w *world) holdBackMessages() {
+	w.network.releaseHeld()
+	holdsAgain := len(w.nodes) >= 2 && w.rand.twoInThree()
+	if !holdsAgain {
 		return
 	}
 	from := w.anyNode()
 	to := w.anyNodeOrLeader()
-	w.marks.hit(markParked)
-	m := messageKind(1 + w.rand.IntN(int(numMessageKinds)-1)) // This is any kind but noMessage.
-	w.network.parked = parked{from: from, to: to, kind: m}
-	w.hashMessage("FAULT: holds back to", m, from, to, nil)
-	w.printf("FAULT: the link %v->%v holds back each %s", from, to, messageNames[m])
+	w.marks.hit(markHeldBack)
+	kind := messageKind(1 + w.rand.IntN(int(numMessageKinds)-1)) // This is any kind but noMessage.
+	w.network.held = heldPackets{from: from, to: to, kind: kind}
+	w.hashMessage("FAULT: holds back to", kind, from, to, nil)
+	w.printf("FAULT: the link %v->%v holds back each %s", from, to, messageNames[kind])
 }
 
 // mute drops all packets from n for a while. The server still receives packets.
@@ -192,11 +200,13 @@ func (w *world) mute(n *node) {
 	for k := range w.nodes {
 		w.network.cut[n.place][k] = true
 	}
-	w.scheduleFaultEnd(w.rand.between(100, 1200)*millisecond, func() { clear(w.network.cut[n.place]) })
+	w.scheduleFaultEnd(w.drawBriefOutage(), func() { clear(w.network.cut[n.place]) })
 }
 
-// isolateBriefly isolates n for a random time, which usually lets the other servers elect a leader.
-func (w *world) isolateBriefly(n *node) { w.isolateFor(n, w.rand.between(100, 1200)*millisecond) }
+// drawBriefOutage draws a time that usually lets the other servers elect a leader.
+func (w *world) drawBriefOutage() int64 { return w.rand.between(100, 1200) * millisecond }
+
+func (w *world) isolateBriefly(n *node) { w.isolateFor(n, w.drawBriefOutage()) }
 
 // isolateFor isolates n for the given duration.
 func (w *world) isolateFor(n *node, duration int64) {

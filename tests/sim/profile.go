@@ -14,23 +14,23 @@ import (
 // with varying strength, because runs without a fault find different bugs than runs with all
 // faults (swarm testing, Groce et al. 2012).
 //
-// Times are in µs, and shares are per mille. A field whose name ends in Every is the mean time
-// between two occurrences of a fault, where 0 means never.
+// Times are in µs. A share is a probability in thousandths. A field whose name ends in Every is the
+// mean time between two occurrences of a fault, where 0 means never.
 type profile struct {
-	nodes     int      // number of servers at the start
-	founders  int      // number of servers in the first configuration
-	growth    growth   // how the servers that are not founders join
-	scenario  scenario // a deliberate combination of faults (see scenarios.go)
-	faultTime int64    // when the fault phase ends
+	nodes       int      // number of servers at the start
+	founders    int      // number of servers in the first configuration
+	growth      growth   // how the servers that are not founders join
+	scenario    scenario // a deliberate combination of faults (see scenarios.go)
+	faultsEndAt int64    // when the fault phase ends
 
 	// These fields configure the servers.
-	raft             raft.Config
-	segmentBytes     int64 // size of a WAL segment
-	markIdle         bool  // whether an idle server appends an idle mark to its WAL
-	readTimeoutTicks int   // how long a read may wait at a server
-	batching         int   // share of inputs after which the Flush is delayed
-	batchDelay       int64 // longest delay of such a Flush
-	largeBatches     int   // share of a candidate's inputs that begin a large batch (see maybeBeginLargeBatch)
+	raft              raft.Config
+	segmentBytes      int64 // size of a WAL segment
+	writesIdleMarks   bool  // whether an idle server appends an idle mark to its WAL
+	readTimeoutTicks  int   // how long a read may wait at a server
+	delayedFlushShare int   // share of inputs after which the Flush is delayed
+	maxFlushDelay     int64 // longest delay of such a Flush
+	largeBatchShare   int   // share of a candidate's inputs that begin a large batch (see maybeBeginLargeBatch)
 
 	// These fields make the hardware slow in both phases of a run. See slowhardware.go.
 	roundTrip int64 // shortest round trip of every link
@@ -38,58 +38,58 @@ type profile struct {
 	fastDisks int   // number of servers, from the first on, to which syncTime does not apply
 
 	// These fields configure the network. See network.go and partitions.go.
-	delayMin, delayMean int64 // fixed part and mean random part of a packet's delay
-	loss, duplicate     int   // shares of packets that are lost and duplicated
-	maxRepeatDelay      int64 // longest extra delay of a duplicate
-	slowReplies         bool  // whether most replies are delayed by up to 2.2 s
-	clog                int   // share of packets that clog their link
-	clogMean            int64 // mean duration of a clog
-	linkCapacity        int   // limit on the packets in flight on a link, or 0 for no limit
-	uplink              int64 // bytes per second for a server's large packets, or 0 for no limit
-	callDeadline        int64 // how long a caller waits for a reply
-	refuseConnections   bool  // whether a call to a server that is down fails before the deadline
-	parkEvery           int64 // see world.park
-	partitionEvery      int64
-	partitionMean       int64 // mean duration of a partition
-	oneWay              bool  // whether partitions and swizzles affect only one direction of a link
-	rings               bool  // whether some partitions are rings (see world.ring)
-	swizzleEvery        int64 // see world.swizzle
+	delayMin, delayMean       int64 // fixed part and mean random part of a packet's delay
+	lossShare, duplicateShare int   // shares of packets that are lost and duplicated
+	maxDuplicateDelay         int64 // longest extra delay of a duplicate
+	slowReplies               bool  // whether most replies are delayed by up to 2.2 s
+	clogShare                 int   // share of packets that clog their link
+	clogMean                  int64 // mean duration of a clog
+	linkCapacity              int   // limit on the packets in flight on a link, or 0 for no limit
+	uplinkRate                int64 // bytes per second for a server's large packets, or 0 for no limit
+	callDeadline              int64 // how long a caller waits for a reply
+	refuseConnections         bool  // whether a call to a server that is down fails before the deadline
+	holdBackEvery             int64 // see world.holdBackMessages
+	partitionEvery            int64
+	partitionMean             int64 // mean duration of a partition
+	oneWay                    bool  // whether partitions and swizzles affect only one direction of a link
+	rings                     bool  // whether some partitions are rings (see world.formRing)
+	swizzleEvery              int64 // see world.swizzle
 
 	// These fields configure crashes, pauses and clocks. See faults.go and crashes.go.
-	crashEvery      int64
-	downMean        int64 // mean time until a server restarts
-	stops           int   // share of crashes that are replaced by an orderly stop
-	crashAtEdge     int   // share of crash points at which the server crashes (see crashPoint)
-	crashInRecovery int   // share of starts that crash during recovery
-	allCrashEvery   int64
-	hints           int   // share of the other servers that are told when a process ends
-	falseHintEvery  int64 // see world.sendFalseHints
-	clockSkew       bool  // whether the servers' clocks run at different speeds
-	fastestClock    int64 // shortest time between two ticks
-	pauseEvery      int64
-	pauseMean       int64 // mean duration of a pause
-	rare            rareEvents
+	crashEvery         int64
+	downMean           int64 // mean time until a server restarts
+	stopShare          int   // share of crashes that are replaced by an orderly stop
+	crashPointShare    int   // share of crash points at which the server crashes (see crashPoint)
+	recoveryCrashShare int   // share of starts that crash during recovery
+	allCrashEvery      int64
+	hintShare          int   // share of the other servers that are told when a process ends
+	falseHintEvery     int64 // see world.sendFalseHints
+	clockSkew          bool  // whether the servers' clocks run at different speeds
+	shortestTickPeriod int64 // shortest time between two ticks
+	pauseEvery         int64
+	pauseMean          int64 // mean duration of a pause
+	rare               rareEvents
 
 	// These fields configure the disks. See faults.go and corruption.go.
 	writeDelay        int64 // longest time that a WAL write waits for more Saves
 	diskMin, diskMean int64 // fixed part and mean random part of a sync's duration
-	slowDisk          int   // the server (from 1) whose disk is ten times slower, or 0 for none
-	slowEvery         int64
-	slowMean          int64 // mean duration of a sync while a disk is temporarily slow
+	slowDiskServer    int   // the server (from 1) whose disk is ten times slower, or 0 for none
+	slowDiskEvery     int64
+	slowSyncMean      int64 // mean duration of a sync while a disk is temporarily slow
 	diskFailEvery     int64
-	fullEvery         int64
-	fullMean          int64 // mean time for which a disk stays full
+	diskFullEvery     int64
+	diskFullMean      int64 // mean time for which a disk stays full
 	corruptEvery      int64
 	maxCorrupted      int // limit on the number of corrupted disks
-	readErrors        int // share of starts in which a disk read fails
+	readErrorShare    int // share of starts in which a disk read fails
 
 	// These fields configure snapshots. See snapshotworker.go.
-	snapshotBytes int   // log size at which a server takes a snapshot
-	chunkBytes    int   // largest size of a snapshot chunk
-	filesMean     int64 // mean time between two steps of a snapshot job
-	fileFaults    int   // share of job steps in which a file operation fails
-	fileCuts      int   // share of job steps in which the power fails
-	damage        int   // share of snapshot chunks with a flipped bit
+	snapshotBytes  int   // log size at which a server takes a snapshot
+	chunkBytes     int   // largest size of a snapshot chunk
+	jobPauseMean   int64 // mean time between two turns of a snapshot job (see jobqueue.go)
+	fileErrorShare int   // share of job turns in which a file operation fails
+	powerCutShare  int   // share of job turns in which the power fails
+	badChunkShare  int   // share of snapshot chunks with a flipped bit
 
 	// These fields configure the operator. See operator.go, versions.go and survivors.go.
 	changeEvery int64 // mean time between membership changes
@@ -102,19 +102,19 @@ type profile struct {
 
 	// These fields configure the clients. See clients.go.
 	clients, keys          int
-	think                  int64 // mean pause between two operations of a client
+	thinkTime              int64 // mean pause between two operations of a client
 	clientTimeout          int64 // how long a client waits for a result
-	readShare, removeShare int   // shares of operations that are reads and deletes
-	expiring               int   // share of operations on keys with a TTL
-	repeats                int   // limit on the retries of a write whose outcome is unknown
-	repeatDelay            int64 // mean delay before such a retry
-	accepted               int   // share of writes that a node retries itself (see noderetries.go)
-	newSessions            int   // share of writes that open a session instead, or 0 for no sessions
-	keyed                  int   // share of writes with an idempotency key
-	window                 int   // number of keyed writes whose results the store remembers
-	copyDelay              int64 // mean delay of a duplicate of a keyed write
-	idleOn                 int   // share of operations that begin a pause of all clients
-	idleOff                int   // share of attempted operations that end such a pause
+	readShare, deleteShare int   // shares of operations that are reads and deletes
+	expiringShare          int   // share of operations on keys with a TTL
+	maxRetries             int   // limit on the retries of a write whose outcome is unknown
+	retryDelay             int64 // mean delay before such a retry
+	serverRetryShare       int   // share of writes that a server retries for its client (see serverretries.go)
+	newSessionShare        int   // share of writes that open a session instead, or 0 for no sessions
+	keyedShare             int   // share of writes with an idempotency key
+	rememberedKeyed        int   // number of keyed writes whose results the store remembers
+	keyedCopyDelay         int64 // mean delay of a duplicate of a keyed write
+	idleStartShare         int   // share of operations that instead make all clients idle
+	idleEndShare           int   // share of operations that make idle clients active again
 }
 
 // growth says how the servers of a run join the cluster.
@@ -144,9 +144,10 @@ const noTrailingEntries = -1
 // does.
 //
 // The functions below share a pattern: oneIn decides whether the run has a fault at all, and a second
-// draw decides how strong the fault is. Later draws may override earlier draws.
+// draw decides how strong the fault is. The odds and ranges are just choices, unless a comment gives a
+// reason. A value that drawFrom lists twice is twice as likely. Later draws may override earlier draws.
 func drawProfile(r randomStream) profile {
-	p := profile{faultTime: r.between(4, 15) * second}
+	p := profile{faultsEndAt: r.between(4, 15) * second}
 	p.nodes = drawFrom(r, 1, 2, 3, 3, 3, 3, 3, 4, 5, 5, 5, 5, 7)
 	p.growth = drawFrom(r, allFounders, allFounders, growsBeforeFaults, growsDuringFaults)
 	p.drawServer(r)
@@ -159,9 +160,10 @@ func drawProfile(r randomStream) profile {
 	p.drawClients(r)
 	p.drawMemberChanges(r)
 	p.quorumOnly = r.oneIn(2)
-	if r.oneIn(3) {
+	const scenarioOneIn, strandedReadersOneIn = 3, 7
+	if r.oneIn(scenarioOneIn) {
 		p.drawScenario(r)
-	} else if r.oneIn(7) {
+	} else if r.oneIn(strandedReadersOneIn) {
 		p.drawStrandedReaders(r)
 	}
 	if r.oneIn(6) {
@@ -176,7 +178,8 @@ func drawProfile(r randomStream) profile {
 			p.drawSlowHardware(r)
 		}
 	}
-	if p.scenario == noScenario && r.oneIn(6) { // A scenario expects the usual timeouts.
+	// PatienceTicks lengthens the servers' timeouts, but a scenario expects the usual timeouts.
+	if p.scenario == noScenario && r.oneIn(6) {
 		p.raft.PatienceTicks = drawFrom(r, 1, electionTicks, 200)
 	}
 	return p
@@ -192,12 +195,12 @@ func (p *profile) drawMemberChanges(r randomStream) {
 // drawExpiry decides whether keys have TTLs, and therefore how fast a clock may run. Runs with two
 // versions of the program have no TTLs.
 func (p *profile) drawExpiry(r randomStream) {
-	p.fastestClock = tickPeriod / 2
+	p.shortestTickPeriod = tickPeriod / 2
 	if p.raiseEvery == 0 && r.oneIn(3) {
-		p.expiring = int(r.between(50, 800))
+		p.expiringShare = int(r.between(50, 800))
 		// A leader waits a quarter longer than a TTL, to allow for clock drift. A clock that is
 		// faster than this margin allows would expire keys early.
-		p.fastestClock = tickPeriod * 9 / 10
+		p.shortestTickPeriod = tickPeriod * 9 / 10
 		p.rare.doubleTick = 0
 	}
 }
@@ -219,15 +222,15 @@ func (p *profile) drawFounders(r randomStream) {
 
 func (p *profile) drawKeyedWrites(r randomStream) {
 	if r.oneIn(3) {
-		p.keyed = int(r.between(100, 1000))
-		p.window = int(r.between(1, 8))
-		p.copyDelay = drawFrom[int64](r, 20, 200, 2000) * millisecond
+		p.keyedShare = int(r.between(100, 1000))
+		p.rememberedKeyed = int(r.between(1, 8))
+		p.keyedCopyDelay = drawFrom[int64](r, 20, 200, 2000) * millisecond
 	}
 }
 
 // drawHints decides how often servers are told that a peer's process has ended, rightly or wrongly.
 func (p *profile) drawHints(r randomStream) {
-	p.hints = drawFrom(r, 0, 500, 1000)
+	p.hintShare = drawFrom(r, 0, 500, 1000)
 	if r.oneIn(4) {
 		p.falseHintEvery = r.between(100, 3000) * millisecond
 	}
@@ -244,18 +247,18 @@ func (p *profile) drawServer(r randomStream) {
 	p.raft.NoCheckQuorum = r.oneIn(8)
 	p.readTimeoutTicks = drawFrom(r, 20, 200)
 	p.segmentBytes = drawFrom[int64](r, 1<<10, 2<<10, 8<<10, 64<<10)
-	p.markIdle = r.oneIn(2)
+	p.writesIdleMarks = r.oneIn(2)
 	if r.oneIn(2) {
-		p.batching = int(r.between(100, 900))
-		p.batchDelay = r.between(1, 10) * millisecond
+		p.delayedFlushShare = int(r.between(100, 900))
+		p.maxFlushDelay = r.between(1, 10) * millisecond
 	}
 	if r.oneIn(8) {
-		p.largeBatches = int(r.between(20, 300))
+		p.largeBatchShare = int(r.between(20, 300))
 	}
 }
 
 func (p *profile) drawNetwork(r randomStream) {
-	p.delayMin, p.delayMean = 200, 500
+	p.delayMin, p.delayMean = 200, 500 // These are the delays of a local network.
 	if r.oneIn(2) {
 		p.delayMin = r.between(0, 15) * millisecond
 		p.delayMean = r.between(1, 40) * millisecond
@@ -264,11 +267,11 @@ func (p *profile) drawNetwork(r randomStream) {
 		p.delayMin = r.between(0, 200) * millisecond
 	}
 	if r.oneIn(2) {
-		p.loss = int(r.between(1, 300))
+		p.lossShare = int(r.between(1, 300))
 	}
 	if r.oneIn(2) {
-		p.duplicate = int(r.between(1, 300))
-		p.maxRepeatDelay = drawFrom(r, 20*millisecond, 300*millisecond, 20*electionTicks*tickPeriod)
+		p.duplicateShare = int(r.between(1, 300))
+		p.maxDuplicateDelay = drawFrom(r, 20*millisecond, 300*millisecond, 20*electionTicks*tickPeriod)
 	}
 	p.slowReplies = r.oneIn(8)
 	p.callDeadline = drawFrom[int64](r, 60, 200, 1000, 3000) * millisecond
@@ -277,17 +280,17 @@ func (p *profile) drawNetwork(r randomStream) {
 
 func (p *profile) drawLinks(r randomStream) {
 	if r.oneIn(4) {
-		p.uplink = drawFrom[int64](r, 10_000, 40_000, 200_000)
+		p.uplinkRate = drawFrom[int64](r, 10_000, 40_000, 200_000)
 	}
 	if r.oneIn(4) {
-		p.clog = int(r.between(1, 10))
+		p.clogShare = int(r.between(1, 10))
 		p.clogMean = r.between(10, 2000) * millisecond
 	}
 	if r.oneIn(4) {
 		p.linkCapacity = int(r.between(2, 20))
 	}
 	if r.oneIn(4) {
-		p.parkEvery = r.between(300, 3000) * millisecond
+		p.holdBackEvery = r.between(300, 3000) * millisecond
 	}
 	if r.oneIn(2) {
 		p.partitionEvery = r.between(300, 4000) * millisecond
@@ -304,13 +307,13 @@ func (p *profile) drawCrashes(r randomStream) {
 	p.downMean = r.between(1, 1500) * millisecond
 	if r.oneIn(2) {
 		p.crashEvery = r.between(300, 5000) * millisecond
-		p.stops = int(r.between(0, 300))
+		p.stopShare = int(r.between(0, 300))
 	}
 	if r.oneIn(4) {
-		p.crashAtEdge = int(r.between(1, 6))
+		p.crashPointShare = int(r.between(1, 6))
 	}
 	if r.oneIn(2) {
-		p.crashInRecovery = int(r.between(50, 500))
+		p.recoveryCrashShare = int(r.between(50, 500))
 	}
 	if r.oneIn(4) {
 		p.allCrashEvery = r.between(1, 8) * second
@@ -325,34 +328,34 @@ func (p *profile) drawCrashes(r randomStream) {
 
 func (p *profile) drawDisk(r randomStream) {
 	p.writeDelay = drawFrom[int64](r, 0, 50, 5000)
-	p.diskMin, p.diskMean = 100, 300
+	p.diskMin, p.diskMean = 100, 300 // These are the times of a fast disk.
 	if r.oneIn(2) {
 		p.diskMin = r.between(0, 10) * millisecond
 		p.diskMean = r.between(1, 60) * millisecond
 	}
 	if r.oneIn(5) {
-		p.slowDisk = 1 + r.IntN(p.nodes)
+		p.slowDiskServer = 1 + r.IntN(p.nodes)
 	}
 	if r.oneIn(5) {
-		p.slowEvery = r.between(500, 6000) * millisecond
-		p.slowMean = r.between(20, 1000) * millisecond
+		p.slowDiskEvery = r.between(500, 6000) * millisecond
+		p.slowSyncMean = r.between(20, 1000) * millisecond
 	}
 	if r.oneIn(4) {
 		p.diskFailEvery = r.between(1, 6) * second
 	}
 	if r.oneIn(5) {
-		p.fullEvery = r.between(500, 6000) * millisecond
-		p.fullMean = r.between(50, 2000) * millisecond
+		p.diskFullEvery = r.between(500, 6000) * millisecond
+		p.diskFullMean = r.between(50, 2000) * millisecond
 	}
 }
 
 func (p *profile) drawCorruption(r randomStream) {
-	if r.oneIn(4) && p.nodes >= 3 {
+	if r.oneIn(4) && p.nodes >= 3 { // A smaller cluster cannot afford to lose a disk.
 		p.corruptEvery = r.between(300, 3000) * millisecond
 		p.maxCorrupted = int(r.between(1, 4))
 	}
 	if r.oneIn(4) {
-		p.readErrors = int(r.between(20, 400))
+		p.readErrorShare = int(r.between(20, 400))
 	}
 }
 
@@ -362,15 +365,15 @@ func (p *profile) drawSnapshots(r randomStream) {
 	p.snapshotBytes = drawFrom(r, 1, 1, 200, 1000, noSnapshots)
 	p.raft.TrailingBytes = drawFrom(r, noTrailingEntries, noTrailingEntries, 100, 500, 4<<20)
 	p.chunkBytes = drawFrom(r, 64, 256, raft.MaxChunkBytes)
-	p.filesMean = drawFrom[int64](r, 100, 1000, 30*millisecond)
+	p.jobPauseMean = drawFrom[int64](r, 100, 1000, 30*millisecond)
 	if r.oneIn(4) {
-		p.fileFaults = int(r.between(10, 200))
+		p.fileErrorShare = int(r.between(10, 200))
 	}
 	if r.oneIn(4) {
-		p.fileCuts = int(r.between(10, 150))
+		p.powerCutShare = int(r.between(10, 150))
 	}
 	if r.oneIn(6) {
-		p.damage = int(r.between(5, 100))
+		p.badChunkShare = int(r.between(5, 100))
 	}
 }
 
@@ -378,19 +381,19 @@ func (p *profile) drawClients(r randomStream) {
 	p.clients = int(r.between(1, 12))
 	p.keys = int(r.between(1, 5))
 	// This caps the clients' combined rate at 10 to 200 operations per virtual second.
-	p.think = int64(p.clients) * r.between(5, 100) * millisecond
+	p.thinkTime = int64(p.clients) * r.between(5, 100) * millisecond
 	p.clientTimeout = drawFrom[int64](r, 200, 1000, 5000) * millisecond
 	p.readShare = int(r.between(100, 800))
-	p.removeShare = int(r.between(0, 80))
+	p.deleteShare = int(r.between(0, 80))
 	if r.oneIn(2) {
-		p.repeats = int(r.between(1, 4))
-		p.repeatDelay = r.between(0, 300) * millisecond
+		p.maxRetries = int(r.between(1, 4))
+		p.retryDelay = r.between(0, 300) * millisecond
 	}
-	p.newSessions = drawFrom(r, 0, 20, 20, 800)
-	p.accepted = drawFrom(r, 0, 300, 1000)
+	p.newSessionShare = drawFrom(r, 0, 20, 20, 800)
+	p.serverRetryShare = drawFrom(r, 0, 300, 1000)
 	if r.oneIn(2) {
-		p.idleOn = int(r.between(1, 200))
-		p.idleOff = int(r.between(100, 200))
+		p.idleStartShare = int(r.between(1, 200))
+		p.idleEndShare = int(r.between(100, 200))
 	}
 }
 

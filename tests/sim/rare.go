@@ -3,7 +3,8 @@ package sim
 import "dbdb/raft"
 
 // This file provokes events that are legal but rare in production, such as an early timer or a late
-// reply. Raft must stay safe whatever the timing, so no such event may make a check fail.
+// reply. Raft must stay safe whatever the timing. Only TTLs depend on clocks, so runs with TTLs have
+// no double ticks (see drawExpiry).
 
 // rareEvents says how often each rare event happens in a run. Shares are per mille. FoundationDB
 // calls this technique "buggify".
@@ -30,8 +31,8 @@ func (e *rareEvents) draw(r randomStream) {
 	e.lateReply = drawShare()
 }
 
-// afterTick sometimes triggers the rare events that can follow a tick. Each of them is a step in
-// which the server may crash.
+// afterTick sometimes triggers the rare events that can follow a tick. The server may crash in each
+// of them, so each first tests that the server is still up.
 func (n *node) afterTick() {
 	w, rare := n.w, &n.w.profile.rare
 	if n.up && w.rand.perMille(rare.doubleTick) {
@@ -59,7 +60,8 @@ func (n *node) fireTimer() {
 	n.handleInput(core.ElectionTimeout)
 }
 
-// takeSnapshot takes a snapshot however short the log is, unless a snapshot is being written.
+// takeSnapshot takes a snapshot however short the log is. It does nothing if the core has no snapshot
+// to take, or if a snapshot is already being written.
 func (n *node) takeSnapshot() {
 	core := n.replica.Raft()
 	snapshot, _, ok := core.NextSnapshot()

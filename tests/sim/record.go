@@ -9,7 +9,8 @@ import (
 )
 
 // This file records a random run as a script, so that package play can replay and shrink a
-// failure.
+// failure. A script has one command in each line, such as "timeout n1" or "crash n2". Package play
+// defines the commands.
 
 // recorder records a run as commands of package play. It covers message deliveries, timers, disk
 // writes, crashes, clients and the operator. A nil recorder does nothing.
@@ -62,17 +63,18 @@ func (r *recorder) write(format string, args ...any) {
 	}
 }
 
-// message records a command, such as "deliver", for the first message that matches m.
-func (r *recorder) message(verb string, m Message) {
+// recordMessage records a command, such as "deliver", for the first message that matches m.
+func (r *recorder) recordMessage(verb string, m Message) {
 	r.write("%s one %v", verb, m.Select)
 }
 
-// arrival records the delivery of a request. The caller keeps *line for each request: it is the index
-// of the command that last delivered the request, or 0 before the first delivery.
+// recordArrival records the delivery of a request. The caller keeps *line for each request: it is the
+// index of the command that last delivered the request. It is 0 before the first delivery, which is
+// unambiguous because command 0 creates the cluster.
 //
 // The network may deliver a request twice, but the command "deliver" consumes it. So the earlier
 // command becomes a "repeat", which leaves the request in flight.
-func (r *recorder) arrival(line *int, from, to *node, args any) {
+func (r *recorder) recordArrival(line *int, from, to *node, args any) {
 	if r == nil {
 		return
 	}
@@ -80,11 +82,11 @@ func (r *recorder) arrival(line *int, from, to *node, args any) {
 		r.commands[*line] = strings.Replace(r.commands[*line], "deliver", "repeat", 1)
 	}
 	*line = len(r.commands)
-	r.message("deliver", describeRequest(from, to, args))
+	r.recordMessage("deliver", describeRequest(from, to, args))
 }
 
-// rule records the timeout or the hint that caused a transition of the core, if there is one.
-func (r *recorder) rule(n *node, e raft.Event) {
+// recordTransition records the timeout or the hint that caused a transition of the core, if there is one.
+func (r *recorder) recordTransition(n *node, e raft.Event) {
 	switch e.Rule {
 	case raft.RuleTimeout, raft.RuleElectionFailed:
 		r.write("timeout %v", n)
@@ -96,9 +98,9 @@ func (r *recorder) rule(n *node, e raft.Event) {
 	}
 }
 
-// crash records a crash. If the crash keeps only some unsynced writes, it is recorded as losing
+// recordCrash records a crash. If the crash keeps only some unsynced writes, it is recorded as losing
 // them all, because a script cannot express a partial loss.
-func (r *recorder) crash(n *node, policy simdisk.CrashPolicy) {
+func (r *recorder) recordCrash(n *node, policy simdisk.CrashPolicy) {
 	suffix := ""
 	switch policy {
 	case simdisk.KeepAll:
@@ -109,14 +111,14 @@ func (r *recorder) crash(n *node, policy simdisk.CrashPolicy) {
 	r.write("crash %v%s", n, suffix)
 }
 
-// request records a client's request.
-func (r *recorder) request(op *operation) {
+// recordRequest records a client's request.
+func (r *recorder) recordRequest(op *operation) {
 	switch op.kind {
 	case opSet:
 		r.write("set %v %s=%s%s%s", op.node, op.key, op.value, op.sessionArguments(), op.ttlArgument())
 	case opDel:
 		r.write("del %v %s", op.node, op.key)
-	case opOpen:
+	case opOpenSession:
 		r.write("open %v", op.node)
 	case opRenew:
 		r.write("renew %v %s", op.node, op.key)
@@ -136,8 +138,8 @@ func (op *operation) ttlArgument() string {
 // sessionArguments returns the script arguments for a write's session, or "" if the write has no
 // session.
 func (op *operation) sessionArguments() string {
-	if op.session == 0 {
+	if op.session.id == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" session=%d slot=%d seq=%d", op.session, op.slot, op.seq)
+	return fmt.Sprintf(" session=%d slot=%d seq=%d", op.session.id, op.session.slot, op.session.seq)
 }

@@ -30,10 +30,11 @@ type outgoingCall[A, R any] struct {
 	request        *Message                // the request as a script sees it, or nil in a random run
 }
 
-// call starts an RPC. The request is encoded once and decoded each time that it arrives, so two
+// call starts an RPC. serve runs on the receiver whenever the request arrives, and done runs on the
+// caller when the RPC ends. The request is encoded once and decoded each time that it arrives, so two
 // servers never share memory.
 func call[A, R any](
-	from *node, to raft.NodeID, m messageKind, c codec[A, R], args A,
+	from *node, to raft.NodeID, kind messageKind, codec codec[A, R], args A,
 	done func(R, error), serve func(*node, A, func(R)),
 ) {
 	w := from.w
@@ -41,15 +42,15 @@ func call[A, R any](
 		from:           from,
 		to:             w.network.dial(from, to),
 		generation:     from.generation,
-		kind:           m,
-		codec:          c,
+		kind:           kind,
+		codec:          codec,
 		done:           done,
 		serve:          serve,
-		fromFaultPhase: !w.faultFree,
+		fromFaultPhase: !w.faultsEnded,
 	}
-	packet := c.encodeArgs(nil, args)
+	packet := codec.encodeArgs(nil, args)
 	from.requestsSent++
-	w.hashMessage("sends to", m, from, o.to, packet)
+	w.hashMessage("sends to", kind, from, o.to, packet)
 	if w.options.All {
 		w.printf("%v", describeRequest(from, o.to, args).event(Sent))
 	}
@@ -61,7 +62,8 @@ func call[A, R any](
 		return
 	}
 
-	send := func() { w.network.carry(m, from, o.to, o.fromFaultPhase, arrive) }
+	// A large request must first leave through the caller's uplink. Its deadline counts from then on.
+	send := func() { w.network.carry(kind, from, o.to, o.fromFaultPhase, arrive) }
 	uplinkDelay := w.network.reserveUplink(from, len(packet))
 	if uplinkDelay == 0 {
 		send()
@@ -71,7 +73,7 @@ func call[A, R any](
 	from.mayCrash(crashAfterRequest)
 	w.scheduleInGeneration(uplinkDelay+o.deadline(args), from, func() { o.giveUp(args, errDeadline) })
 	if !o.to.up && w.profile.refuseConnections {
-		w.scheduleInGeneration(w.network.delay(m), from, func() { o.giveUp(args, errRefused) })
+		w.scheduleInGeneration(w.network.delay(kind), from, func() { o.giveUp(args, errRefused) })
 	}
 }
 
@@ -90,7 +92,7 @@ func (o *outgoingCall[A, R]) deadline(args A) int64 {
 		return 10 * second
 	case "ReadIndex":
 		return 2 * second
-	default: // The other requests, such as heartbeats and pre-votes, wait for no disk.
+	default: // Heartbeats, pre-votes and TimeoutNow get the default CallTimeout.
 		return second
 	}
 }
@@ -108,18 +110,19 @@ func (o *outgoingCall[A, R]) arrive(packet []byte) {
 	}
 	appendArgs, _ := any(args).(raft.AppendEntriesArgs) // Any other request has no entries.
 	if !versionsAllow(o.from, dest, appendArgs.Entries) {
-		return
+		return // One of the servers is too old for this request (see versions.go).
 	}
 	if w.options.All {
 		w.printf("%v", describeRequest(o.from, dest, args).event(Received))
 	}
-	w.recorder.arrival(&o.line, o.from, dest, args)
+	w.recorder.recordArrival(&o.line, o.from, dest, args)
 	generation := dest.generation
 	replies := 0
 	dest.handleInput(func() {
 		o.serve(dest, args, func(rep R) {
 			replies++
-			if replies > 1 || dest.generation != generation {
+			processHasEnded := dest.generation != generation
+			if replies > 1 || processHasEnded {
 				fail(respondsOnce, "%v answers a %s %d times", dest, messageNames[o.kind], replies)
 			}
 			o.reply(args, rep)
@@ -142,7 +145,7 @@ func (o *outgoingCall[A, R]) reply(args A, rep R) {
 		return
 	}
 	o.to.sendReplyMaybeLate(func() {
-		replyKind := o.kind + 1
+		replyKind := o.kind + 1 // Each kind of request is followed by the kind of its reply.
 		// The reply to a call that has ended is ignored, so it cannot depose a leader.
 		fromFaultPhase := o.fromFaultPhase && o.done != nil
 		w.network.carry(replyKind, o.to, o.from, fromFaultPhase, func() { o.receiveReply(args, rep, packet) })
@@ -157,7 +160,7 @@ func (o *outgoingCall[A, R]) receiveReply(args A, rep R, packet []byte) {
 	}
 	w := o.from.w
 	if w.recorder != nil {
-		w.recorder.message("deliver", describeReply(o.to, o.from, args, rep))
+		w.recorder.recordMessage("deliver", describeReply(o.to, o.from, args, rep))
 	}
 	if w.options.All {
 		w.printf("%v", describeReply(o.to, o.from, args, rep).event(Received))
@@ -177,7 +180,7 @@ func (o *outgoingCall[A, R]) giveUp(args A, err error) {
 	}
 	w := o.from.w
 	if w.recorder != nil {
-		w.recorder.message("expire", describeRequest(o.from, o.to, args))
+		w.recorder.recordMessage("expire", describeRequest(o.from, o.to, args))
 	}
 	if w.options.All {
 		w.printf("%v: %v", describeRequest(o.from, o.to, args).event(Lost), err)

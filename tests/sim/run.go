@@ -52,17 +52,17 @@ type world struct {
 	nodes    []*node
 	network  *network
 	clients  *clients
-	check    *checker
+	checker  *checker
 	trace    *trace
 	marks    marks
 	recorder *recorder // nil if the run is not recorded
 	stage    *Stage    // nil unless a script drives the run
-	slowness *Failure  // the first time limit that the cluster missed, or nil
+	slowness *Failure  // the first failure of failSpeed, or nil
 
 	reconciling    bool       // whether the operator has started reconcileMembers
 	corruptedDisks int        // number of disks corrupted or destroyed so far
 	promotion      *promotion // the current attempt at the neededLearner scenario, or nil
-	faultFree      bool       // whether the fault phase is over
+	faultsEnded    bool       // whether the fault phase is over
 	taskStoppers   []func()   // the functions that stop the clients' coroutines
 
 	// survivors lists the servers that recover after the fault phase, in a run in which the
@@ -89,7 +89,7 @@ func newWorld(o Options, p profile) *world {
 		marks:   newMarks(),
 	}
 	w.network = newNetwork(w)
-	w.check = newChecker(w)
+	w.checker = newChecker(w)
 	w.clients = newClients(w)
 	for place := range w.profile.nodes {
 		n := newNode(w, place, onNewMachine)
@@ -108,7 +108,7 @@ func (w *world) run() Result {
 			w.recorder = newRecorder(w)
 		}
 		w.begin()
-		w.runUntil(w.profile.faultTime)
+		w.runUntil(w.profile.faultsEndAt)
 		w.finish()
 	})
 	res := Result{
@@ -131,14 +131,14 @@ func (w *world) run() Result {
 // finish simulates the recovery phase, and makes the final checks.
 func (w *world) finish() {
 	w.checkRecovery()
-	w.check.checkEndOfRun()
+	w.checker.checkEndOfRun()
 	w.checkResults()
 }
 
 // checkResults checks what the clients were told. The cluster need not have recovered.
 func (w *world) checkResults() {
 	w.clients.checkHistory()
-	w.clients.checkAccepted()
+	w.clients.checkServerRetried()
 }
 
 // stopJobs stops the coroutines of the clients and of the snapshot jobs, so that a run leaks no
@@ -176,8 +176,9 @@ func (w *world) format() {
 	}
 }
 
-// isScripted reports whether a script, rather than the seed, decides what happens next.
-func (w *world) isScripted() bool { return w.stage != nil && !w.faultFree }
+// isScripted reports whether a script, rather than the seed, decides what happens next. A script
+// drives only the fault phase, so every run recovers in the same way.
+func (w *world) isScripted() bool { return w.stage != nil && !w.faultsEnded }
 
 // schedule queues an event that calls run after delay. The event belongs to no server, so no pause
 // or crash affects it.
@@ -192,14 +193,14 @@ func (w *world) scheduleOnNode(delay int64, n *node, run func()) {
 }
 
 // scheduleInGeneration schedules an event on n, which is dropped if n's process starts or ends in
-// the meantime. The event also waits while n is paused.
+// the meantime, as both change n.generation. The event also waits while n is paused.
 func (w *world) scheduleInGeneration(delay int64, n *node, run func()) {
 	w.queue.push(event{at: w.now + delay, node: n, generation: n.generation, run: run})
 }
 
-// step advances the clock to the next event and runs the event, unless it is cancelled or its
-// server is paused.
-func (w *world) step() {
+// runNextEvent advances the clock to the next event, and runs the event unless it is cancelled. If the
+// event's server is paused, the event is postponed until the pause ends.
+func (w *world) runNextEvent() {
 	e := w.queue.pop()
 	w.now = e.at
 	if n := e.node; n != nil {
@@ -220,7 +221,7 @@ func (w *world) step() {
 // runUntil runs all events that are due by time t, and leaves the clock at t.
 func (w *world) runUntil(t int64) {
 	for w.queue.hasEventDueBy(t) {
-		w.step()
+		w.runNextEvent()
 	}
 	w.now = t
 }

@@ -5,6 +5,9 @@ import "dbdb/raft"
 // This file steers some runs toward situations that random faults rarely produce. A scenario adapts the
 // run's profile, and may inject faults of its own. It adds no checks, because the usual checks detect
 // the bugs that it provokes. Two scenarios have their own files: neededlearner.go and strandedreaders.go.
+//
+// The numbers in this file only make a situation likely, and no check depends on them. Times are in µs,
+// and shares are per mille. profile.go describes each field of the profile.
 
 // scenario is a deliberate combination of faults. A run has at most one scenario.
 type scenario uint8
@@ -28,7 +31,8 @@ func (s scenario) String() string {
 	}[s]
 }
 
-// drawScenario picks a scenario other than strandedReaders, and adapts the profile to it.
+// drawScenario picks a scenario other than strandedReaders, and adapts the profile to it. It picks
+// laggards three times as often as each of the others.
 func (p *profile) drawScenario(r randomStream) {
 	p.scenario = drawFrom(r, shortLeaderships, deposedReaders, youngCluster, powerCuts,
 		laggards, laggards, laggards, memberChanges, neededLearner)
@@ -36,20 +40,14 @@ func (p *profile) drawScenario(r randomStream) {
 	case shortLeaderships:
 		p.drawShortLeaderships(r)
 	case deposedReaders:
-		p.nodes = max(p.nodes, 3)
-		p.clockSkew = false
-		p.readShare = 600
-		p.raft.NoCheckQuorum = r.oneIn(2)
-		p.callDeadline = 3 * second
-		p.delayMean = min(p.delayMean, 5*millisecond)
-		p.loss = min(p.loss, 20)
+		p.drawDeposedReaders(r)
 	case youngCluster:
 		p.growth, p.founders = growsDuringFaults, 1
 		p.nodes = max(p.nodes, 2)
 		p.diskMean = r.between(5, 60) * millisecond
 		p.downMean = r.between(1, 50) * millisecond
 	case powerCuts:
-		p.crashAtEdge = int(r.between(5, 25))
+		p.crashPointShare = int(r.between(5, 25))
 		p.diskMean = r.between(5, 60) * millisecond
 		p.downMean = r.between(1, 100) * millisecond
 	case laggards:
@@ -67,11 +65,23 @@ func (p *profile) drawScenario(r randomStream) {
 // limitDelayAndLoss keeps the network good enough for elections to finish between a scenario's faults.
 func (p *profile) limitDelayAndLoss() {
 	p.delayMean = min(p.delayMean, 10*millisecond)
-	p.loss = min(p.loss, 50)
+	p.lossShare = min(p.lossShare, 50)
 	p.slowReplies = false
 }
 
-// drawLaggards makes it likely that a snapshot is sent to a follower whose log has diverged.
+// drawDeposedReaders prepares the profile for deposeReader.
+func (p *profile) drawDeposedReaders(r randomStream) {
+	p.nodes = max(p.nodes, 3) // The others must be a majority without the old leader.
+	p.clockSkew = false       // deposeReader sets the speeds of the clocks itself.
+	p.readShare = 600
+	p.raft.NoCheckQuorum = r.oneIn(2)
+	p.callDeadline = 3 * second // The old leader must still be waiting when the delayed replies arrive.
+	p.delayMean = min(p.delayMean, 5*millisecond)
+	p.lossShare = min(p.lossShare, 20)
+}
+
+// drawLaggards makes it likely that a snapshot is sent to a follower whose log has diverged. Clients
+// write often, and servers compact their logs early and keep few entries.
 func (p *profile) drawLaggards(r randomStream) {
 	p.nodes = max(p.nodes, 3)
 	p.snapshotBytes = drawFrom(r, 1, 400)
@@ -80,8 +90,8 @@ func (p *profile) drawLaggards(r randomStream) {
 	p.limitDelayAndLoss()
 	p.delayMin = 2 * millisecond
 	p.raft.MaxInflight = 16
-	p.readShare, p.removeShare = 200, 300
-	p.think = int64(p.clients) * r.between(3, 20) * millisecond
+	p.readShare, p.deleteShare = 200, 300
+	p.thinkTime = int64(p.clients) * r.between(3, 20) * millisecond
 }
 
 // drawShortLeaderships picks one of two variants. In the first, disks are slow, so a leader returns
@@ -90,14 +100,16 @@ func (p *profile) drawLaggards(r randomStream) {
 func (p *profile) drawShortLeaderships(r randomStream) {
 	p.nodes = max(p.nodes, 3)
 	p.growth = allFounders
-	if r.oneIn(4) {
+	changesMembers := r.oneIn(4)
+	if changesMembers {
 		// Let two leaders make different changes to the same configuration.
 		p.nodes, p.founders = 6, 4
 		p.growth = growsDuringFaults
 	}
 	p.partitionEvery = 0
 	p.limitDelayAndLoss()
-	if r.oneIn(2) {
+	hasSlowDisks := r.oneIn(2)
+	if hasSlowDisks {
 		p.diskMean = r.between(10, 150) * millisecond
 		return
 	}
@@ -135,15 +147,16 @@ func (w *world) onElected(leader *node) {
 // cutLeadershipShort is the fault of the shortLeaderships scenario. It isolates or crashes a new leader
 // within a few rounds of replication.
 func (w *world) cutLeadershipShort(leader *node) {
-	if w.profile.scenario != shortLeaderships || w.faultFree {
+	if w.profile.scenario != shortLeaderships || w.faultsEnded {
 		return
 	}
 	delay := w.rand.between(0, 6*w.profile.typicalRound())
 	w.scheduleInGeneration(delay, leader, func() {
-		if w.faultFree {
+		if w.faultsEnded {
 			return
 		}
-		if w.rand.oneIn(3) {
+		crashes := w.rand.oneIn(3)
+		if crashes {
 			leader.crash(crashAnytime)
 		} else {
 			w.isolateBriefly(leader)
@@ -167,13 +180,13 @@ func (w *world) deposeReader() {
 	w.traceEvent("FAULT: it is not heard, and hears late", leader)
 	duration := w.rand.between(200, 900) * millisecond
 	for k, n := range w.nodes {
-		n.period = w.profile.fastestClock
+		n.tickPeriod = w.profile.shortestTickPeriod
 		if k != leader.place {
 			w.network.cut[leader.place][k] = true
-			w.network.clogs[k][leader.place] = w.now + w.rand.between(100, 700)*millisecond
+			w.network.cloggedUntil[k][leader.place] = w.now + w.rand.between(100, 700)*millisecond
 		}
 	}
-	leader.period = slowestTickPeriod
+	leader.tickPeriod = longestTickPeriod
 	const readsAndWrites = 20
 	for range readsAndWrites {
 		w.schedule(w.rand.between(0, duration), func() { w.sendOneOperation(opGet, leader) })
@@ -181,7 +194,7 @@ func (w *world) deposeReader() {
 	}
 	w.scheduleFaultEnd(duration, func() {
 		for k, n := range w.nodes {
-			n.period = tickPeriod
+			n.tickPeriod = tickPeriod
 			w.network.cut[leader.place][k] = false
 		}
 	})
@@ -193,7 +206,8 @@ func (w *world) deposeReader() {
 func (w *world) leaveBehind() {
 	n := w.anyNode()
 	leader := w.leader()
-	if w.rand.oneIn(3) {
+	onlyMutes := w.rand.oneIn(3)
+	if onlyMutes {
 		w.mute(n)
 		return
 	}
@@ -202,7 +216,8 @@ func (w *world) leaveBehind() {
 	}
 	w.isolateBriefly(n)
 	other := w.anyNode()
-	if other != n && w.rand.oneIn(2) {
+	hasCompanion := other != n && w.rand.oneIn(2)
+	if hasCompanion {
 		w.isolateBriefly(other)
 		w.connect(n, other)
 	}
@@ -212,12 +227,12 @@ func (w *world) leaveBehind() {
 // isolates a follower just as the leader compacts. The follower may then hold all the compacted
 // entries, and more, without knowing that they are committed.
 func (w *world) onSnapshotTaken(leader *node) {
-	if w.profile.scenario != laggards || w.faultFree || leader.view.State != raft.Leader {
+	if w.profile.scenario != laggards || w.faultsEnded || leader.view.State != raft.Leader {
 		return
 	}
 	w.schedule(0, func() {
 		n := w.anyNode()
-		if n != leader && !w.faultFree {
+		if n != leader && !w.faultsEnded {
 			w.isolateFor(n, w.rand.between(20, 300)*millisecond)
 		}
 	})

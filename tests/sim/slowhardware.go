@@ -6,7 +6,8 @@ import "dbdb/raft"
 // progress. Slow hardware is not a fault: it stays slow in the recovery phase, and the time limits of
 // the liveness checks grow with it.
 
-// drawSlowHardware draws links and disks from the whole supported range, and often its limits.
+// drawSlowHardware draws the speeds of links and disks from the whole supported range. It often picks
+// the limits of that range, and sometimes leaves the first few disks fast.
 func (p *profile) drawSlowHardware(r randomStream) {
 	maxRoundTrip, maxSyncTime := hardwareLimits()
 	p.roundTrip = drawFrom(r, millisecond, r.between(millisecond, maxRoundTrip), maxRoundTrip)
@@ -21,12 +22,13 @@ func (p *profile) drawSlowHardware(r randomStream) {
 	// The promise holds for the default election timeout, whatever timeout the other runs use.
 	p.raft.ElectionTicks = DefaultElectionTicks()
 	p.readTimeoutTicks = int(2 * second / tickPeriod)
-	p.clientTimeout += 6 * p.slowRound() // A follower's read may wait for several rounds.
+	const roundsPerRead = 6 // A follower's read may wait for several RPCs in a row.
+	p.clientTimeout += roundsPerRead * p.slowRound()
 
 	// Spread out the faults and the clients, so that elections can finish in between.
 	stretch := 1 + p.slowRound()/second
-	p.faultTime *= stretch
-	p.think *= stretch
+	p.faultsEndAt *= stretch
+	p.thinkTime *= stretch
 	p.crashEvery *= stretch
 	p.allCrashEvery *= stretch
 	p.partitionEvery *= stretch
@@ -42,8 +44,11 @@ func (p *profile) slowRound() int64 { return p.roundTrip + 2*p.syncTime }
 // election timeout lowers the limits. A longer timeout does not raise them, because RPCs have fixed
 // timeouts.
 func hardwareLimits() (maxRoundTrip, maxSyncTime int64) {
+	const timeoutsPerRoundTrip, timeoutsPerSync = 3, 10
 	timeout := int64(DefaultElectionTicks()) * tickPeriod
-	return min(3*timeout, 600*millisecond), min(10*timeout, 2*second)
+	maxRoundTrip = min(timeoutsPerRoundTrip*timeout, 600*millisecond)
+	maxSyncTime = min(timeoutsPerSync*timeout, 2*second)
+	return maxRoundTrip, maxSyncTime
 }
 
 // DefaultElectionTicks returns the default of raft.Config.ElectionTicks, which package raft does not

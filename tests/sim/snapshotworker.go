@@ -19,7 +19,7 @@ type snapshotWorker struct {
 	incoming jobQueue // stores the chunks that a leader sends
 	outgoing jobQueue // reads chunks to send to followers
 
-	chunkSource snapshotSource // origin of the latest chunk
+	chunkSource snapshotSource // origin of the latest chunk, which the transport sets
 	fileSource  snapshotSource // origin of the file that is being received
 }
 
@@ -34,9 +34,11 @@ func newSnapshotWorker(n *node) *snapshotWorker {
 	return &snapshotWorker{n: n, own: jobQueue{n: n}, incoming: jobQueue{n: n}, outgoing: jobQueue{n: n}}
 }
 
+func (s *snapshotWorker) queues() []*jobQueue { return []*jobQueue{&s.own, &s.incoming, &s.outgoing} }
+
 // stopJobs stops the coroutines of all three queues.
 func (s *snapshotWorker) stopJobs() {
-	for _, q := range []*jobQueue{&s.own, &s.incoming, &s.outgoing} {
+	for _, q := range s.queues() {
 		if q.abandon != nil {
 			q.abandon()
 		}
@@ -47,10 +49,10 @@ func (s *snapshotWorker) stopJobs() {
 // Write checks that the file still gets the state from the time of the call.
 func (s *snapshotWorker) Write(m raft.Snapshot, state io.WriterTo, done func(error)) {
 	n := s.n
-	n.w.check.checkStep(n) // The checker may not have seen the server's latest commit yet.
-	n.w.check.checkSnapshot(n, m)
-	n.w.check.checkState(n, m.Index)
-	n.w.check.checkRemovedServerRemembers(n)
+	n.w.checker.checkStep(n) // The checker may not have seen the server's latest commit yet.
+	n.w.checker.checkSnapshot(n, m)
+	n.w.checker.checkState(n, m.Index)
+	n.w.checker.checkRemovedServerRemembers(n)
 	var requested, written bytes.Buffer
 	_, err := state.WriteTo(&requested)
 	if err != nil {
@@ -59,24 +61,31 @@ func (s *snapshotWorker) Write(m raft.Snapshot, state io.WriterTo, done func(err
 	s.own.put(job{
 		run: func() { err = n.dir.Snapshots().Write(m, tee{state, &written}) },
 		done: func() {
-			n.w.traceDetail("has written a snapshot through", n, uint64(m.Index))
-			if n.w.isScripted() {
-				n.w.stage.report(Saved, n, "has written a snapshot through %s", indexAtTerm(m.Index, m.Term))
-			}
-			switch {
-			case err != nil && !isDiskError(err):
-				fail(snapshotState, "%v cannot write a snapshot to a good disk: %v", n, err)
-			case err != nil:
-				n.w.marks.hit(markSnapshotFailed)
-			case !bytes.Equal(requested.Bytes(), written.Bytes()):
-				// Later commands have leaked into the snapshot (see dragonboat commit 7d5dc73).
-				fail(snapshotState, "%v writes a snapshot through %d that is not the state at that index", n, m.Index)
-			case n.replica.Raft().Snapshot().Index >= m.Index:
-				n.w.marks.hit(markOwnSnapshotObsolete)
-			}
+			s.checkWritten(m, requested.Bytes(), written.Bytes(), err)
 			done(err)
 		},
 	})
+}
+
+// checkWritten traces and checks the outcome of a Write. requested is the state at the time of the
+// call, and written is the state that went into the file.
+func (s *snapshotWorker) checkWritten(m raft.Snapshot, requested, written []byte, err error) {
+	n := s.n
+	n.w.traceDetail("has written a snapshot through", n, uint64(m.Index))
+	if n.w.isScripted() {
+		n.w.stage.report(Saved, n, "has written a snapshot through %s", indexAtTerm(m.Index, m.Term))
+	}
+	switch {
+	case err != nil && !isDiskError(err):
+		fail(snapshotState, "%v cannot write a snapshot to a good disk: %v", n, err)
+	case err != nil:
+		n.w.marks.hit(markSnapshotFailed)
+	case !bytes.Equal(requested, written):
+		// Later commands have leaked into the snapshot (see dragonboat commit 7d5dc73).
+		fail(snapshotState, "%v writes a snapshot through %d that is not the state at that index", n, m.Index)
+	case n.replica.Raft().Snapshot().Index >= m.Index:
+		n.w.marks.hit(markOwnSnapshotObsolete) // The server has installed a leader's snapshot meanwhile.
+	}
 }
 
 // tee wraps a state machine's snapshot, and keeps a copy of the bytes that the snapshot writes.
@@ -103,7 +112,7 @@ func (s *snapshotWorker) Read(index raft.Index, term raft.Term, offset uint64, d
 		},
 		done: func() {
 			hasData := err == nil && len(chunk) > 0
-			if hasData && !w.faultFree && w.rand.perMille(w.profile.damage) {
+			if hasData && !w.faultsEnded && w.rand.perMille(w.profile.badChunkShare) {
 				at := w.rand.IntN(len(chunk))
 				chunk[at] ^= w.rand.bitMask()
 			}
@@ -117,7 +126,7 @@ func (s *snapshotWorker) Receive(offset uint64, chunk []byte, done func(error)) 
 	if offset > 0 {
 		s.n.w.marks.hit(markLaterChunk)
 	}
-	s.checkSource(offset)
+	s.trackSource(offset)
 	var err error
 	s.incoming.put(job{
 		run:  func() { err = s.n.dir.Snapshots().Receive(offset, chunk) },
@@ -125,9 +134,10 @@ func (s *snapshotWorker) Receive(offset uint64, chunk []byte, done func(error)) 
 	})
 }
 
-// checkSource checks that all chunks of a file, from offset 0 on, come from the same leader
-// (Figure 13, rules 2 and 3). Two leaders' files may differ even if they hold the same state.
-func (s *snapshotWorker) checkSource(offset uint64) {
+// trackSource checks that all chunks of a file, from offset 0 on, come from the same leader
+// (Figure 13, rules 2 and 3). Two leaders' files may differ even if they hold the same state. The
+// chunk at offset 0 begins a new file, so its source is recorded.
+func (s *snapshotWorker) trackSource(offset uint64) {
 	if offset == 0 {
 		s.fileSource = s.chunkSource
 	}

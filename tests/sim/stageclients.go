@@ -48,7 +48,7 @@ func (s *Stage) Clients() []ClientState {
 	all := []ClientState{} // The web UI needs [] in JSON, and not null.
 	for k, c := range s.clients {
 		isRetry := slices.ContainsFunc(s.clients[:k], c.hasSameRequest)
-		state := ClientState{Server: c.op.node.place + 1, Request: c.request(isRetry)}
+		state := ClientState{Server: c.op.node.number(), Request: c.request(isRetry)}
 		state.Outcome, state.Detail = c.outcome()
 		state.IsRetried = slices.ContainsFunc(s.clients[k+1:], c.hasSameRequest)
 		all = append(all, state)
@@ -59,8 +59,8 @@ func (s *Stage) Clients() []ClientState {
 // hasSameRequest reports whether two clients have sent the same write. Only a session can show that:
 // a retry repeats the session, the slot and the sequence number.
 func (c stageClient) hasSameRequest(other stageClient) bool {
-	a, b := c.op, other.op
-	return a.session > 0 && a.session == b.session && a.slot == b.slot && a.seq == b.seq
+	tag := c.op.session
+	return tag.id > 0 && tag == other.op.session
 }
 
 // request returns the text for ClientState.Request. A write in a session shows its sequence number,
@@ -74,15 +74,15 @@ func (c stageClient) request(isRetry bool) string {
 		return "delete " + op.key
 	case opRenew:
 		return "renew " + op.key
-	case opOpen:
+	case opOpenSession:
 		return "new session"
 	}
-	number := choose(op.session > 0, fmt.Sprintf(" #%d", op.seq), "")
+	number := choose(op.session.id > 0, fmt.Sprintf(" #%d", op.session.seq), "")
 	return choose(isRetry, "retry ", "write ") + op.key + "=" + op.value + number
 }
 
-// whyRejected says why the server has rejected a write or a renewal. A leader can reject one too, for example while it
-// transfers its leadership.
+// whyRejected says why the server has rejected a write or a renewal. Even a leader may reject such a
+// request, for example while it transfers its leadership.
 func (c stageClient) whyRejected() string {
 	if c.wasLeader {
 		return "could not accept it"
@@ -105,7 +105,7 @@ func (c stageClient) outcome() (outcome ClientOutcome, detail string) {
 		return Acknowledged, choose(op.value == "", "no value", op.key+"="+op.value)
 	case op.outcome == outcomeDone:
 		return Acknowledged, ""
-	case op.unknown: // The server has returned raft.ErrOutcomeUnknown.
+	case op.serverSaidUnknown:
 		return Unknown, server + " stepped down"
 	case op.node.generation != c.generation:
 		return Unknown, server + " crashed"

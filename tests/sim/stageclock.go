@@ -23,15 +23,15 @@ func (s *Stage) Run(ticks int) {
 		s.clock++
 		s.deliverDueMessages()
 		s.expireOldRequests()
-		for place, n := range s.w.nodes {
+		for _, n := range s.w.nodes {
 			if n.up {
-				s.Tick(place+1, 1)
+				s.Tick(n.number(), 1)
 			}
 		}
 	}
 }
 
-// deliverDueMessages delivers the messages that have traveled for long enough, unless they are held.
+// deliverDueMessages delivers the messages that have traveled for long enough, unless Hold holds them.
 func (s *Stage) deliverDueMessages() {
 	messages := slices.Clone(s.inFlight) // Each delivery changes s.inFlight.
 	for _, m := range messages {

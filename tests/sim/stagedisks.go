@@ -1,8 +1,8 @@
 package sim
 
-// This file lets a script decide when the disks of a Stage write and sync. A slow disk holds a
-// server's Saves in a queue, and the script takes them through two steps: Write and Sync. A crash
-// between the steps may lose the Saves.
+// This file lets a script decide when the disks of a Stage write and sync. A slow disk queues a
+// server's Saves, which are its requests to make state durable. The script then calls Write and Sync,
+// and a crash between the two may lose the Saves. Methods identify a server by its number, starting at 1.
 
 // Slow makes some of a server's disk operations wait:
 //
@@ -25,13 +25,14 @@ func (s *Stage) Write(number int) {
 	}
 }
 
-// writeQueuedSaves writes a server's queued Saves, unless an earlier write still awaits its sync.
+// writeQueuedSaves writes a server's queued Saves, and reports whether it has written any. It does
+// nothing if the server is down, or if an earlier write still awaits its sync.
 func (s *Stage) writeQueuedSaves(n *node) (wrote bool) {
 	s.do(func() {
 		writer := n.logWriter
 		if n.up && len(writer.queue) > 0 && !writer.busy {
 			wrote = true
-			writer.busy = true
+			writer.busy = true // In a random run, scheduleWrite sets this flag.
 			writer.write()
 		}
 	})
@@ -60,8 +61,7 @@ func (n *node) resumeDisk() {
 	if !n.up {
 		return
 	}
-	queues := []*jobQueue{&n.snapshots.own, &n.snapshots.incoming, &n.snapshots.outgoing}
-	for _, q := range queues {
+	for _, q := range n.snapshots.queues() {
 		if resume := q.blocked; resume != nil {
 			q.blocked = nil
 			resume()

@@ -3,9 +3,10 @@ package sim
 import "slices"
 
 // This file is the network of a Stage. It holds the messages in flight, and lets a script deliver,
-// repeat, hold and lose them. A script picks messages with a Select (see stageselect.go).
+// repeat, hold and lose them. A script picks messages with a Select (see stageselect.go), and names
+// servers by their numbers, starting at 1.
 //
-// Losing a request and timing it out are separate steps, so that a script can put either step first.
+// Losing a request and timing it out are separate commands, so that a script can put either first.
 
 // Message is a request or a reply on a Stage.
 type Message struct {
@@ -36,8 +37,8 @@ func (s *Stage) InFlight() []*Message { return s.inFlight }
 // list until Expire, Drop, Reconnect or Run ends it, even if its reply has arrived.
 func (s *Stage) Unanswered() []*Message { return s.requests }
 
-// send puts a message in flight, or loses it at once if its link is cut. The Stage calls arrive when
-// it delivers the message.
+// send puts a message in flight, or loses it at once if Cut blocks its way. The Stage calls arrive
+// when it delivers the message.
 func (s *Stage) send(m Message, arrive func()) *Message {
 	m.arrive = arrive
 	s.sent++
@@ -138,7 +139,8 @@ func (m *Message) originalRequest() *Message {
 	return m
 }
 
-// Drop is like Lose, but the requests fail at once, as they do when a connection breaks.
+// Drop is like Lose, but the requests fail at once, as they do when a connection breaks. If a reply is
+// dropped, the request that it answers fails.
 func (s *Stage) Drop(which Select) int {
 	selected := which.filter(s.inFlight)
 	for _, m := range selected {

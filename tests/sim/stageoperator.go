@@ -12,8 +12,8 @@ import (
 // This file lets a script send the operator's requests to the servers of a Stage: membership changes,
 // upgrades and leadership transfers. The argument at is the number of the server that is asked.
 //
-// The Stage also keeps track of which servers the operator wants as members, because Finish checks
-// that the cluster can reach that configuration.
+// Each request to add or remove a server also sets a goal: the operator wants the server as a member,
+// or does not. Stage.Finish checks that the cluster can reach the configuration with these members.
 
 // Add asks one server to add another. Both arguments are server numbers. If the outcome is still
 // unknown when Finish is called, the operator retries the request then.
@@ -49,7 +49,7 @@ func (s *Stage) Remove(at, member int) {
 			if s.isRejected(err) && !errors.Is(err, raft.ErrUnknownMember) {
 				undoGoal()
 			}
-			if !s.w.check.isStopped {
+			if !s.w.checker.isStopped { // A stopped checker does not know the committed configurations.
 				s.w.onRemovalResult(n, removed, err)
 			}
 		},
@@ -77,7 +77,7 @@ func (s *Stage) Transfer(at, to int) {
 type stageOperatorRequest struct {
 	text  string                          // describes the request, as in "remove n3"
 	start func(n *node, done func(error)) // passes the request to server n
-	then  func(n *node, err error)        // is called with the result, unless it is nil
+	then  func(n *node, err error)        // if set, is called with the result
 }
 
 // sendOperatorRequest sends a request to a server, and reports the result when the request ends.

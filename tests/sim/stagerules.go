@@ -11,7 +11,8 @@ import (
 // one of its rules, and transcripts, traces and the playground show the phrase for that rule. A new
 // raft.Rule needs a phrase here.
 
-// TransitionText returns the phrase for a transition, with its placeholders filled in.
+// TransitionText returns the phrase for a transition, with its placeholders filled in. For example,
+// "votes for %p" becomes "votes for n2".
 func TransitionText(e raft.Event) string {
 	phrase := rulePhrases[e.Rule]
 	if phrase == "" {
@@ -27,10 +28,10 @@ func TransitionText(e raft.Event) string {
 // capitals mark the events that a reader should not miss. The placeholders are filled in from the
 // raft.Event:
 //
-//	%i  the entry, as index@term
-//	%n  the index alone
-//	%o  the term alone, or the version for RuleVersion
-//	%p  the other server
+//	%i  the entry, as index@term (Event.Index and Event.Of)
+//	%n  the index alone (Event.Index)
+//	%o  the term alone, or the version for RuleVersion (Event.Of)
+//	%p  the other server (Event.Peer)
 var rulePhrases = map[raft.Rule]string{
 	// These are the rules of Figure 2.
 	raft.RuleApply:          "applies up to %n",

@@ -30,7 +30,8 @@ type Select struct {
 	Nth int
 }
 
-// String formats the Select in the syntax of a script.
+// String formats the Select in the syntax of a script, as in "AppendEntries n1->n2 term=2 nth=1". A
+// side of the arrow is empty if it matches every server.
 func (s Select) String() string {
 	var words []string
 	add := func(isSet bool, format string, args ...any) {

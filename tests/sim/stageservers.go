@@ -13,7 +13,7 @@ import (
 // Servers returns the number of servers, including wiped servers.
 func (s *Stage) Servers() int { return len(s.w.nodes) }
 
-// Server is the summary of a server that a caller needs in order to choose its next step.
+// Server is the summary of a server that a caller needs in order to choose its next command.
 type Server struct {
 	Number int
 	Up     bool
@@ -41,9 +41,10 @@ func (s *Stage) Crash(number int, policy simdisk.CrashPolicy) {
 	n := s.node(number)
 	s.crashPolicy = policy
 	// The server will never reply to the requests that it has already received. Marking them as lost
-	// lets Reconnect expire them.
+	// lets Reconnect end their senders' wait.
 	for _, request := range s.requests {
-		if request.to == n && !slices.Contains(s.inFlight, request) {
+		stillInFlight := slices.Contains(s.inFlight, request)
+		if request.to == n && !stillInFlight {
 			request.isLost = true
 		}
 	}

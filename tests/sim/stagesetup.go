@@ -9,13 +9,13 @@ import (
 	"dbdb/raft"
 )
 
-// This file prepares the disks of a new Stage, so that a script can begin in the middle of a history,
-// as the figures of the Raft paper do.
+// This file prepares the disks of a new Stage, so that a script can begin with logs that already hold
+// entries, as the figures of the Raft paper do.
 
 // formatDisks gives each voter the first configuration, and the term and the log that o asks for.
 func (s *Stage) formatDisks(o StageOptions) {
 	if o.BareLogs {
-		s.configureAtIndexZero(o.Voters)
+		s.configureAtIndexZero(o.Voters) // The logs will hold only commands.
 	} else {
 		s.w.format() // The configuration becomes entry 1 of each voter's log.
 	}
@@ -33,14 +33,14 @@ func (s *Stage) configureAtIndexZero(voters int) {
 		s.founders.Members = append(s.founders.Members, member)
 	}
 	slices.SortFunc(s.founders.Members, func(a, b raft.Member) int { return cmp.Compare(a.ID, b.ID) })
-	s.w.check.configurations = []configurationAt{{index: 0, Configuration: s.founders}}
+	s.w.checker.configurations = []configurationAt{{index: 0, Configuration: s.founders}}
 }
 
 // writeInitialLogs writes o.Term and o.Logs to the voters' disks.
 func (s *Stage) writeInitialLogs(o StageOptions) {
-	for place, n := range s.w.nodes[:o.Voters] {
+	for _, n := range s.w.nodes[:o.Voters] {
 		save := raft.Save{Seq: 2, Term: o.Term} // The Save with the configuration comes first.
-		for k, term := range o.Logs[place+1] {
+		for k, term := range o.Logs[n.number()] {
 			index := raft.Index(k + 1)
 			if index == 1 && !o.BareLogs {
 				continue // This entry is the configuration, which is already on the disk.
@@ -54,19 +54,19 @@ func (s *Stage) writeInitialLogs(o StageOptions) {
 // initialEntry makes up an entry for an initial log. Its command sets a key to a value such as 3@1, so
 // the same index and term always get the same command, as Log Matching requires.
 func (s *Stage) initialEntry(i raft.Index, term raft.Term) raft.Entry {
-	c := s.w.clients
+	cs := s.w.clients
 	value := fmt.Sprintf("%d@%d", i, term)
-	k := slices.IndexFunc(c.history, func(op *operation) bool { return op.value == value })
+	k := slices.IndexFunc(cs.history, func(op *operation) bool { return op.value == value })
 	if k < 0 {
 		// The checker accepts only commands that a client has sent, so pretend that a client did.
 		op := &operation{kind: opSet, key: "k", value: value, node: s.w.nodes[0]}
-		k = len(c.history)
-		c.history = append(c.history, op)
-		c.recordSend(op)
+		k = len(cs.history)
+		cs.history = append(cs.history, op)
+		cs.recordSend(op)
 	}
-	return raft.Entry{Index: i, Term: term, Kind: raft.EntryCommand, Data: c.history[k].data}
+	return raft.Entry{Index: i, Term: term, Kind: raft.EntryCommand, Data: cs.history[k].data}
 }
 
-// isMadeUpValue reports whether a text has a value that initialEntry has made up. Such values mean
-// nothing to a reader, so the playground hides them.
+// isMadeUpValue reports whether a text has a value that initialEntry has made up, which it recognizes
+// by the @. Such values mean nothing to a reader, so the playground hides them.
 func isMadeUpValue(text string) bool { return strings.Contains(text, "@") }

@@ -11,7 +11,7 @@ import (
 // Fields with the JSON name "-" are only for Go code, such as package play.
 
 // ServerState is the state of a server at one moment. For a running server it is read from the core,
-// because the checker's view is out of date once a check has failed.
+// because the checker's copy of that state is out of date once a check has failed.
 type ServerState struct {
 	Number int          `json:"-"`
 	Name   string       `json:"name"`
@@ -73,7 +73,7 @@ type PeerState struct {
 // State returns the full state of a server. A server that is down shows what its disk holds.
 func (s *Stage) State(number int) ServerState {
 	n := s.node(number)
-	durable := &n.model.durable
+	durable := &n.diskModel.durable
 	state := ServerState{
 		Number: number,
 		Name:   string(n.id),
@@ -123,14 +123,16 @@ func (s *Stage) describeCore(state *ServerState, n *node) {
 	state.Voter = st.Configuration.IsVoter(st.ID)
 	state.Standing = standingOf(st)
 	knowsRemovalCommitted := st.RemovedAt > 0
-	state.MayCampaign = !knowsRemovalCommitted && (state.Voter || state.Standing == "removed")
+	removalMayBeUndone := state.Standing == "removed" && !knowsRemovalCommitted
+	state.MayCampaign = (state.Voter && !knowsRemovalCommitted) || removalMayBeUndone
 	// The configuration at index 1 founds the cluster, so it is no change.
 	changeUncommitted := st.ConfigurationIndex > max(st.CommitIndex, 1)
-	state.IsReconfiguring = changeUncommitted || n.operatorRequests > 0
+	state.IsReconfiguring = changeUncommitted || n.process.operatorRequests > 0
 
 	if st.State != raft.Leader {
+		const usualTimeoutLimit = 2 * electionTicks // The usual timeouts are shorter than this.
 		elapsed, timeout := core.ElectionTimer()
-		state.Timer = TimerState{Left: timeout - elapsed, Timeout: timeout, IsLong: timeout >= 2*electionTicks}
+		state.Timer = TimerState{Left: timeout - elapsed, Timeout: timeout, IsLong: timeout >= usualTimeoutLimit}
 	}
 	for _, p := range st.Peers {
 		state.Peers = append(state.Peers, PeerState{
@@ -146,7 +148,7 @@ func (s *Stage) describeCore(state *ServerState, n *node) {
 // its snapshot covers, so they are taken from the checker's list of committed entries.
 func (s *Stage) wholeLog(core *raft.Raft) []entryID {
 	st := core.Status()
-	checker := s.w.check
+	checker := s.w.checker
 	covered := min(st.SnapshotIndex, checker.lastCommitted())
 	log := entryIDsOf(checker.committed[:covered])
 	for _, e := range core.LogEntries(st.SnapshotIndex+1, st.LastIndex) {
@@ -196,21 +198,21 @@ func contentsOf(store *kvstore.Store) (pairs []string) {
 
 // isRetry reports whether entry e holds a write of a session that is also among the earlier entries.
 func (s *Stage) isRetry(e entryID, earlier []entryID) bool {
-	cmd := s.w.clients.commands[e.sum]
+	cmd := s.w.clients.ledger.commands[e.sum]
 	isSame := func(other entryID) bool { return other.sum == e.sum }
-	return cmd != nil && cmd.op.session > 0 && slices.ContainsFunc(earlier, isSame)
+	return cmd != nil && cmd.op.session.id > 0 && slices.ContainsFunc(earlier, isSame)
 }
 
 // entryText returns the EntryState.Text of an entry.
 func (s *Stage) entryText(e entryID) string {
-	cmd := s.w.clients.commands[e.sum]
+	cmd := s.w.clients.ledger.commands[e.sum]
 	if e.kind == raft.EntryCommand && cmd != nil {
 		switch cmd.op.kind {
 		case opSet:
 			return cmd.op.key + "=" + cmd.op.value
 		case opDel:
 			return "del " + cmd.op.key
-		case opOpen:
+		case opOpenSession:
 			return "open"
 		}
 	}

@@ -53,7 +53,7 @@ func runningStatusLine(n *node) string {
 
 // downStatusLine describes what a server that is down has on its disk.
 func downStatusLine(n *node) string {
-	disk := &n.model.durable
+	disk := &n.diskModel.durable
 	last := indexAtTerm(disk.last(), disk.at(disk.last()).term)
 	return fmt.Sprintf("%s down; durable: term %d, vote %s, last %s", n.id, disk.term, voteText(disk.votedFor), last)
 }
@@ -85,7 +85,7 @@ func (s *Stage) Logs() string {
 	}
 
 	var b strings.Builder
-	labelWidth := longestID + len("@999")
+	labelWidth := longestID + len("@999") // The rows stay aligned for terms of up to three digits.
 	writeRow := func(label, cells string) {
 		row := fmt.Sprintf("%-*s  %s", labelWidth, label, cells)
 		fmt.Fprintln(&b, strings.TrimRight(row, " "))

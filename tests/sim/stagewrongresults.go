@@ -21,14 +21,14 @@ const (
 	MissedWrite Harm = "missed write" // The write was acknowledged before a wrong read began.
 )
 
-// StopChecks turns off the checks of the servers' steps, so that a script can continue through a
+// StopChecks turns off the checks of the servers' state, so that a script can continue through a
 // violation. The checker then learns of no more commits, so a restart, or a snapshot beyond the known
 // commits, can still fail a check.
-func (s *Stage) StopChecks() { s.w.check.isStopped = true }
+func (s *Stage) StopChecks() { s.w.checker.isStopped = true }
 
 // JudgedClients is like Clients, but also marks the clients whose results are not linearizable.
 // Unlike checkHistory, it uses nothing but the requests and their results. It does not know about
-// TTLs or initial logs.
+// TTLs or initial logs. Porcupine, a linearizability checker, searches for an order that explains them.
 func (s *Stage) JudgedClients() []ClientState {
 	states := s.Clients()
 	// Each read is judged together with all writes, and with the earlier reads that were right. So of
@@ -36,12 +36,12 @@ func (s *Stage) JudgedClients() []ClientState {
 	rightReads := map[string][]porcupine.Operation{}
 	for _, k := range s.finishedReads() {
 		read := s.clients[k].op
-		timed := porcupine.Operation{Input: read, Call: read.calledAt, Return: read.returnedAt}
+		readCall := porcupine.Operation{Input: read, Call: read.calledAt, Return: read.returnedAt}
 		history := append(s.writesTo(read.key), rightReads[read.key]...)
-		history = append(history, timed)
+		history = append(history, readCall)
 		isLinearizable := porcupine.CheckOperations(registerModel, history)
 		if isLinearizable {
-			rightReads[read.key] = append(rightReads[read.key], timed)
+			rightReads[read.key] = append(rightReads[read.key], readCall)
 			continue
 		}
 		states[k].Harm = WrongRead
@@ -78,9 +78,11 @@ func (s *Stage) writesTo(key string) []porcupine.Operation {
 		if !c.op.isWriteTo(key) || c.wasDown || c.op.outcome == outcomeRejected {
 			continue
 		}
-		k := slices.IndexFunc(writes, func(write porcupine.Operation) bool {
+		isSameWrite := func(write porcupine.Operation) bool {
 			return c.hasSameRequest(stageClient{op: write.Input.(*operation)})
-		})
+		}
+		// A write lasts from its first attempt until its earliest acknowledgement.
+		k := slices.IndexFunc(writes, isSameWrite)
 		if k < 0 {
 			k = len(writes)
 			writes = append(writes, porcupine.Operation{Input: c.op, Call: c.op.calledAt, Return: never})

@@ -38,19 +38,19 @@ func (n *node) start() {
 		Snapshots:        n.snapshots,
 		SnapshotBytes:    n.snapshotBytes,
 		Transport:        &transport{n: n},
-		StateMachine:     &machine{n: n},
+		StateMachine:     &stateMachine{n: n},
 		ReadTimeoutTicks: w.profile.readTimeoutTicks,
-		Failed:           func(err error) { n.failed = err },
+		Failed:           func(err error) { n.process.diskError = err },
 	}, restored)
-	w.check.checkStart(n)
+	w.checker.trackStart(n)
 	w.recorder.write("start %v", n)
 	w.traceEvent("STARTS", n)
 	if w.isScripted() {
-		durable := &n.model.durable
+		durable := &n.diskModel.durable
 		w.stage.report(Started, n, "STARTS with term %d and the log up to %d", durable.term, durable.last())
 		return
 	}
-	n.scheduleTick(w.rand.between(1, n.period))
+	n.scheduleTick(w.rand.between(1, n.tickPeriod))
 }
 
 // resetProcess clears what the previous process left in n, and marks the server as running.
@@ -60,25 +60,14 @@ func (n *node) resetProcess(restored raft.Restored) {
 	n.batchUntil = 0
 	n.logWriter = &logWriter{n: n}
 	n.snapshots = newSnapshotWorker(n)
-	n.loadedIndex = restored.Snapshot.Index
-	n.installedIndex = 0
-	n.crashAt = noCrash
-	n.failed = nil
-	n.diskBroken = false
-	n.flushScheduled = false
-	n.electedSinceFlush = false
-	n.contacts = raft.Configuration{}
-	n.ticks = 0
-	n.pendingReadIndexes = 0
-	n.operatorRequests = 0
-	n.transferTicks = nil
+	n.process = processState{loadedIndex: restored.Snapshot.Index}
 }
 
 // raftConfig returns the core's configuration. Each start of each server gets its own random stream.
 func (n *node) raftConfig() raft.Config {
 	cfg := n.w.profile.raft
 	cfg.ID = n.id
-	stream := serverStreams + uint64(n.place)<<32 + n.generation
+	stream := serverStreams + uint64(n.place)<<32 + n.generation // The shift keeps the servers apart.
 	cfg.Rand = timeoutSource{n.w, newRandomStream(n.w.options.Seed, stream)}
 	cfg.Tracer = n.onTransition
 	return cfg
@@ -100,26 +89,27 @@ func (t timeoutSource) IntN(n int) int {
 }
 
 // recover opens the WAL and loads the snapshot, as a starting process does. It sometimes injects a
-// power cut or a read error. It returns false if the server crashes or fails to start.
+// power cut or a read error. It returns false if the server crashes or fails to start. A server that
+// crashes here does so even if recovery ends before the power cut is due.
 func (n *node) recover() (restored raft.Restored, ok bool) {
-	// The faults hit one of the first few disk operations, because recovery performs only a few.
+	// A power cut hits one of the first few writes, and a read error hits one of the first few reads.
 	const earlyWrites, earlyReads = 6, 12
 	w := n.w
-	crashes := !w.faultFree && w.rand.perMille(w.profile.crashInRecovery)
+	crashes := !w.faultsEnded && w.rand.perMille(w.profile.recoveryCrashShare)
 	if crashes {
 		n.disk.CutPower(1 + w.rand.IntN(earlyWrites))
 	}
 	filesBefore := n.fingerprint()
-	if !w.faultFree && w.rand.perMille(w.profile.readErrors) {
+	if !w.faultsEnded && w.rand.perMille(w.profile.readErrorShare) {
 		n.disk.FailLater(simdisk.OpRead, w.rand.IntN(earlyReads), errDisk)
 	}
 
-	dir, err := n.open()
+	dir, err := n.openWAL()
 	if err == nil {
 		filesBefore = n.fingerprint() // Opening the WAL may have repaired a torn frame.
 		restored = dir.Log().Restored()
-		w.check.checkRestored(n, restored)
-		err = n.load(dir, restored)
+		w.checker.trackRestored(n, restored)
+		err = n.loadSnapshot(dir, restored)
 		if dir.Repaired() != nil {
 			w.marks.hit(markTornFrame)
 		}
@@ -142,8 +132,8 @@ func (n *node) recover() (restored raft.Restored, ok bool) {
 	return restored, true
 }
 
-// load restores the state machine from the snapshot, if there is a snapshot.
-func (n *node) load(dir *wal.Dir, restored raft.Restored) error {
+// loadSnapshot restores the state machine from the snapshot, if there is a snapshot.
+func (n *node) loadSnapshot(dir *wal.Dir, restored raft.Restored) error {
 	if restored.Snapshot.Index == 0 {
 		return nil
 	}
@@ -158,7 +148,7 @@ func (n *node) load(dir *wal.Dir, restored raft.Restored) error {
 }
 
 // onStartError handles an error during recovery, and fails the run unless an injected fault explains
-// the error. filesBefore is the fingerprint of the files before the failed step.
+// the error. filesBefore is the fingerprint of the files before the call that failed.
 func (n *node) onStartError(err error, filesBefore uint64) {
 	var found *wal.CorruptError
 	w := n.w
@@ -198,10 +188,11 @@ func (n *node) onCorruptionFound(found *wal.CorruptError, filesBefore uint64) {
 	n.w.hashEvent("REFUSES TO START", n, uint64(found.Offset))
 	n.w.printf("%v REFUSES TO START: corruption at offset %d", n, found.Offset)
 	n.disk.Crash(simdisk.KillProcess)
-	n.markUnrecoverable()
+	n.setUnrecoverable()
 }
 
-// fingerprint hashes all files of a corrupted disk. It returns 0 for a healthy disk.
+// fingerprint hashes all files of a corrupted disk, so that onCorruptionFound can tell whether a
+// failed start has changed them. It returns 0 for a healthy disk.
 func (n *node) fingerprint() uint64 {
 	if n.corruptedFiles == nil {
 		return 0
@@ -223,7 +214,7 @@ func (n *node) onRecovered() {
 	n.corruptedFiles = nil
 }
 
-func (n *node) open() (*wal.Dir, error) {
+func (n *node) openWAL() (*wal.Dir, error) {
 	options := wal.Options{Node: n.name, SegmentBytes: n.w.profile.segmentBytes, Random: n.w.rand}
 	return wal.Open(n.disk, dataDir, options)
 }
@@ -231,14 +222,14 @@ func (n *node) open() (*wal.Dir, error) {
 // format writes a Save to the disk of a server that has not started yet. It ends with a power cut,
 // so the first start finds only what the WAL has synced.
 func (n *node) format(first raft.Save) {
-	dir, err := n.open()
+	dir, err := n.openWAL()
 	if err == nil {
 		err = dir.Log().Save(first)
 	}
 	if err != nil {
 		fail(restoresDurableState, "%v cannot begin on an empty disk: %v", n, err)
 	}
-	n.w.check.trackDurableSave(n, first)
+	n.w.checker.trackDurableSave(n, first)
 	n.disk.Crash(simdisk.LoseUnsynced)
 }
 

@@ -9,6 +9,9 @@ import (
 
 // This file checks a cluster that has recovered from its faults. The cluster must keep its leader,
 // send few messages, and transfer its leadership promptly when the operator asks for that.
+//
+// On slow hardware, the time limits grow by rounds. A round is the time that such hardware may add to
+// one RPC (see profile.slowRound), and is 0 in other runs.
 
 // checkQuiet checks that the recovered cluster keeps its leader and sends few messages.
 //
@@ -51,7 +54,7 @@ func (w *world) observeQuietPeriod() bool {
 	}
 	memberCalls := 0
 	for _, n := range w.nodes {
-		if w.keepsFault(n) {
+		if w.staysFaulty(n) {
 			continue
 		}
 		calls := n.requestsSent - callsBefore[n.place]
@@ -61,7 +64,9 @@ func (w *world) observeQuietPeriod() bool {
 		switch {
 		case slices.Contains(members, n):
 			memberCalls += calls
-		case !n.wiped && calls > 0 && w.knowsAMember(n) && !wokenUp:
+		case n.wiped, wokenUp:
+			continue
+		case calls > 0 && w.knowsAMember(n): // Only a member could have told n of its removal.
 			failProgress(liveness, "%v, which was removed, makes %d calls", n, calls)
 		}
 	}
@@ -94,9 +99,11 @@ func (w *world) callsSoFar() []int {
 }
 
 // checkTransfer checks that a leadership transfer in a healthy cluster takes at most one election
-// timeout (thesis §3.10). Slow hardware may add three rounds (see profile.slowRound). All servers
-// have recently heard from the leader, so they vote only because the RequestVote is marked as part of
-// a leadership transfer.
+// timeout (thesis §3.10). Slow hardware may add three rounds. A slow cluster with a bare quorum only
+// has to elect some leader.
+//
+// All servers have recently heard from the leader, so they vote only because the RequestVote is marked
+// as part of a leadership transfer.
 func (w *world) checkTransfer() {
 	p := &w.profile
 	members := w.mustRecover()
@@ -110,10 +117,11 @@ func (w *world) checkTransfer() {
 	// the target for its quorum steps down. Any server may then win the election.
 	needsTarget := len(members) == leader.view.Configuration.Voters()/2+1
 	mayStepDown := w.survivors != nil && needsTarget && p.syncTime+p.roundTrip >= second
-	// The leader may give up on a slow target, which must take over all the same.
+	// If two rounds outlast the leader's wait for the transfer, the leader may give up on the target.
+	// The target must take over all the same.
 	mayGiveUp := 2*round >= transferElectionTimeouts*p.electionTimeout()
 
-	w.hashEvent("operator transfers from", leader, uint64(target.place+1))
+	w.hashEvent("operator transfers from", leader, uint64(target.number()))
 	w.printf("operator asks: transfer to %v at %v", target, leader)
 	request := func(done func(error)) { leader.replica.TransferLeadership(target.id, done) }
 	w.sendOperatorRequest(leader, request, func(err error) {
@@ -126,13 +134,13 @@ func (w *world) checkTransfer() {
 	if mayStepDown {
 		term := leader.view.Term
 		w.waitUntil(w.now+w.recoveryTime(), "after a leadership transfer, "+notConverged, func() bool {
-			return w.converged() && w.establishedLeader().view.Term > term && leader.operatorRequests == 0
+			return w.converged() && w.establishedLeader().view.Term > term && leader.process.operatorRequests == 0
 		})
 		return
 	}
 	limit := w.now + p.electionTimeout() + 3*round
 	w.waitUntil(limit, "the target of a leadership transfer does not become the leader", func() bool {
-		return w.establishedLeader() == target && leader.operatorRequests == 0
+		return w.establishedLeader() == target && leader.process.operatorRequests == 0
 	})
 	w.waitUntil(w.now+second+2*round, "not every server applies the new leader's first entry", w.converged)
 }

@@ -8,6 +8,8 @@ import "slices"
 // follow it, while the remaining servers elect a new leader and commit writes. Clients read from
 // all servers meanwhile. A read on the old leader's side must not succeed, because it could miss
 // those writes. onReadResult, which checks every read, would then report a stale read.
+//
+// The counts and durations in this file only make that situation likely. No check depends on them.
 
 // drawStrandedReaders adapts the profile to the scenario. The cluster has three or five voters. In
 // half of the runs, one more server, the visitor, joins the old leader's side as a learner. The old
@@ -25,7 +27,7 @@ func (p *profile) drawStrandedReaders(r randomStream) {
 		// learner.
 		p.changeEvery, p.corruptEvery, p.maxCorrupted = 0, 0, 0
 	}
-	p.faultTime = r.between(3, 8) * second
+	p.faultsEndAt = r.between(3, 8) * second
 	p.partitionEvery = 0
 	p.limitDelayAndLoss()
 	p.delayMin = min(p.delayMin, 10*millisecond)
@@ -36,7 +38,7 @@ func (p *profile) drawStrandedReaders(r randomStream) {
 // scheduleStranding schedules the next partition. The pause lets the old leader's side catch up.
 func (w *world) scheduleStranding() {
 	w.schedule(w.rand.between(100, 600)*millisecond, func() {
-		if w.faultFree {
+		if w.faultsEnded {
 			return
 		}
 		leader := w.leader()
@@ -48,7 +50,8 @@ func (w *world) scheduleStranding() {
 	})
 }
 
-// strand cuts off the leader and its companions for long enough that the others can replace it.
+// strand cuts off the leader and a minority for long enough that the others can replace the leader.
+// It has clients read and write meanwhile, and afterwards schedules the next partition.
 func (w *world) strand(leader *node) {
 	w.marks.hit(markStranded)
 	w.traceEvent("FAULT: it is cut off with a minority", leader)
@@ -66,7 +69,7 @@ func (w *world) strand(leader *node) {
 	if visitor != nil {
 		// The leader cannot commit this change, so it cannot promote the learner either.
 		visitor.wanted = true
-		w.add(leader, visitor)
+		w.requestAdd(leader, visitor)
 	}
 
 	duration := w.rand.between(400, 1000) * millisecond
@@ -90,7 +93,8 @@ func (w *world) drawCompanions(leader *node) []*node {
 	return others[:companions]
 }
 
-// visitingServer returns the visitor of a run that has one. It is the only server that is no founder.
+// visitingServer returns the visitor, in a run that has a visitor. It is the only server that is not in
+// the cluster's first configuration.
 func (w *world) visitingServer() *node { return w.nodes[w.profile.founders] }
 
 // absentVisitor returns the visitor, or nil if the run has no visitor or the visitor is already a member.

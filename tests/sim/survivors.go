@@ -38,14 +38,15 @@ const (
 // recover, because no smaller set is certain to remain a quorum.
 //
 // The survivors must be a majority of all members, including learners, because a leader may promote
-// the learners. They must also be a quorum in every configuration that may yet be committed.
+// the learners. They must also be a quorum in every configuration that may yet be committed. So there
+// are no survivors while a request of the operator is pending, which could change the members again.
 func (w *world) drawSurvivors() []*node {
-	confs := w.check.configurations
-	operatorWaits := slices.ContainsFunc(w.nodes, func(n *node) bool { return n.up && n.operatorRequests > 0 })
+	confs := w.checker.configurations
+	operatorWaits := slices.ContainsFunc(w.nodes, func(n *node) bool { return n.up && n.process.operatorRequests > 0 })
 	if len(confs) == 0 || operatorWaits {
 		return nil
 	}
-	newest := confs[len(confs)-1]
+	newest := newestConfiguration(confs)
 	var eligible []*node // Only a voter with a healthy disk can be a survivor.
 	ineligible := 0
 	for _, n := range w.nodes {
@@ -64,7 +65,8 @@ func (w *world) drawSurvivors() []*node {
 		return nil
 	}
 	// Sometimes more than a bare majority survives. The ineligible servers still stay faulty.
-	if w.rand.oneIn(3) && ineligible > 0 {
+	const largerQuorumOneIn = 3
+	if w.rand.oneIn(largerQuorumOneIn) && ineligible > 0 {
 		size += w.rand.IntN(len(eligible) - size + 1)
 	}
 	shuffleSlice(w.rand, eligible)
@@ -72,7 +74,8 @@ func (w *world) drawSurvivors() []*node {
 
 	needsOthers := func(conf raft.Configuration) bool {
 		hasNonVoter := slices.ContainsFunc(survivors, func(n *node) bool { return !conf.IsVoter(n.id) })
-		return hasNonVoter || size <= len(conf.Members)/2
+		isMajority := size > len(conf.Members)/2
+		return hasNonVoter || !isMajority
 	}
 	for _, n := range w.nodes {
 		if !n.wiped && w.mayHaveUncommitted(n, needsOthers) {
@@ -86,13 +89,13 @@ func (w *world) drawSurvivors() []*node {
 // satisfies matches. The checker does not know the exact log of a server that is down. For such a
 // server, any uncommitted configuration counts, even a configuration in an unsynced Save.
 func (w *world) mayHaveUncommitted(n *node, matches func(raft.Configuration) bool) bool {
-	commitIndex := raft.Index(len(w.check.committed))
+	commitIndex := w.checker.lastCommitted()
 	if n.up {
 		return slices.ContainsFunc(n.view.configurations, func(conf configurationAt) bool {
 			return conf.index > commitIndex && matches(conf.Configuration)
 		})
 	}
-	durable := &n.model.durable
+	durable := &n.diskModel.durable
 	uncommitted := durable.entries[min(commitIndex, durable.last()):]
 	for _, e := range uncommitted {
 		if e.kind == raft.EntryConfiguration {
@@ -100,7 +103,7 @@ func (w *world) mayHaveUncommitted(n *node, matches func(raft.Configuration) boo
 		}
 	}
 	isConfiguration := func(e raft.Entry) bool { return e.Kind == raft.EntryConfiguration }
-	for _, save := range n.model.unsynced {
+	for _, save := range n.diskModel.unsynced {
 		if slices.ContainsFunc(save.Entries, isConfiguration) {
 			return true
 		}
@@ -117,8 +120,8 @@ func (w *world) mustRecover() []*node {
 	return w.wantedNodes()
 }
 
-// keepsFault reports whether a server has a permanent fault, because it is not among the survivors.
-func (w *world) keepsFault(n *node) bool {
+// staysFaulty reports whether a server has a permanent fault, because it is not among the survivors.
+func (w *world) staysFaulty(n *node) bool {
 	return w.survivors != nil && !slices.Contains(w.survivors, n)
 }
 
@@ -129,7 +132,8 @@ func (w *world) injectPermanentFault(n *node) {
 	// tolerates that only with both pre-votes and the quorum check (thesis §4.2.3, §9.6).
 	campaignsForever := fault == staysDeaf || fault == staysHung
 	tolerated := !w.profile.raft.NoPreVote && !w.profile.raft.NoCheckQuorum
-	if (campaignsForever && !tolerated) || n.corruptedFiles != nil {
+	mayFailToStart := n.corruptedFiles != nil // Every other fault needs a running server.
+	if (campaignsForever && !tolerated) || mayFailToStart {
 		fault = staysDown
 	}
 	w.hashEvent("FAULT: until the end", n, uint64(fault))
@@ -164,7 +168,7 @@ func (w *world) cutLinksPermanently(n *node, fault permanentFault) {
 		if other == n {
 			continue
 		}
-		survives := !w.keepsFault(other)
+		survives := !w.staysFaulty(other)
 		if fault == staysCut || (fault == staysMute && survives) {
 			w.network.cut[n.place][other.place] = true
 		}
@@ -196,7 +200,7 @@ func (w *world) cutSomeLinks(n *node) {
 // check, and yet be unable to commit anything.
 func (w *world) makeLeaderDependOnHungFollowers() {
 	leader := w.leader()
-	if leader == nil || !w.keepsFault(leader) || leader.view.Configuration.Voters() < 5 {
+	if leader == nil || !w.staysFaulty(leader) || leader.view.Configuration.Voters() < 5 {
 		return
 	}
 	isHungFollower := func(n *node) bool { return n != leader && n.up && n.logStalled }

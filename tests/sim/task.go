@@ -37,20 +37,21 @@ func (w *world) runTask(timeout int64, do func(*task)) {
 	})
 	w.taskStoppers = append(w.taskStoppers, stop)
 
-	var step func()
-	step = func() {
+	var advance func()
+	advance = func() {
 		begin, waiting := next()
 		if waiting {
-			// The task continues in an event of its own, and not in the middle of a server's step.
-			resume := func() { w.schedule(0, step) }
+			// resume may be called while a server handles an input, so the task continues in an event
+			// of its own.
+			resume := func() { w.schedule(0, advance) }
 			begin(resume)
 		}
 	}
-	step()
+	advance()
 }
 
 // await calls begin to start an asynchronous operation, and suspends the task until that operation
-// calls resume.
+// calls resume. If the run ends first, await sets t.stopped and returns.
 func (t *task) await(begin asyncOperation) {
 	if t.stopped {
 		return
@@ -62,17 +63,17 @@ func (t *task) await(begin asyncOperation) {
 // Err implements context.Context. The deadline no longer applies after the faults have ended,
 // because every write must then get its result.
 func (t *task) Err() error {
-	timedOut := !t.w.faultFree && t.w.now >= t.deadline
+	timedOut := !t.w.faultsEnded && t.w.now >= t.deadline
 	if t.stopped || timedOut {
 		return context.DeadlineExceeded
 	}
 	return nil
 }
 
-// pause waits before a retry, and reports whether the task may continue.
+// pause is the retry loop's wait between two attempts. It reports whether the task may continue.
 func (t *task) pause() bool {
 	if t.Err() == nil {
-		t.await(func(resume func()) { t.w.schedule(acceptPause, resume) })
+		t.await(func(resume func()) { t.w.schedule(serverRetryPause, resume) })
 	}
 	return t.Err() == nil
 }

@@ -11,7 +11,8 @@ import (
 // This file selects the events that most likely explain a failure. A run has far too many events to
 // print them all.
 
-// Timeline repeats a failed run with all events printed, and returns an excerpt of them.
+// Timeline repeats a failed run with all events printed, and returns an excerpt of them. The same seed
+// gives the same run, so the failure recurs. r.Failure must not be nil.
 func (r Result) Timeline() string {
 	var events strings.Builder
 	failedAt := r.Failure.Virtual
@@ -36,10 +37,13 @@ const (
 
 // These patterns match the text of events and of failures.
 var (
-	faultEvent      = regexp.MustCompile(`FAULT|BAD DISK|CRASHES|STOPS|START|IS WIPED|IS DESTROYED|partition ends`)
-	raftEvent       = regexp.MustCompile(`WINS|steps down|TRUNCATES|INSTALLS|a voter|removes`)
+	faultEvent = regexp.MustCompile(`FAULT|BAD DISK|CRASHES|STOPS|START|IS WIPED|IS DESTROYED|partition ends`)
+	// raftEvent matches the major changes of leaders, logs and members.
+	raftEvent = regexp.MustCompile(`WINS|steps down|TRUNCATES|INSTALLS|a voter|removes`)
+	// quotedOperation matches a client's operation in a failure, such as "set x=1 at n2".
 	quotedOperation = regexp.MustCompile(`"([^"]+)"`)
-	serverName      = regexp.MustCompile(`\b(n\d+)[@ ,:'\n]`)
+	// serverName matches a name such as n2, unless a dot follows it (see firstServer).
+	serverName = regexp.MustCompile(`\b(n\d+)[@ ,:'\n]`)
 )
 
 // excerpt selects the last few events of several kinds, and returns them in their original order. The

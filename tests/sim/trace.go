@@ -36,8 +36,8 @@ func (w *world) hashEvent(what string, n *node, values ...uint64) {
 }
 
 // hashMessage adds an event about a message to the hash.
-func (w *world) hashMessage(what string, m messageKind, n, peer *node, packet []byte) {
-	r := traceRecord{at: w.now, what: what, kind: m, node: n, peer: peer}
+func (w *world) hashMessage(what string, kind messageKind, n, peer *node, packet []byte) {
+	r := traceRecord{at: w.now, what: what, kind: kind, node: n, peer: peer}
 	r.values[0] = checksum(packet)
 	w.trace.add(r)
 }
@@ -77,11 +77,11 @@ func (w *world) traceDetail(what string, n *node, values ...uint64) {
 }
 
 // traceLoss hashes the loss of a packet, and prints it with Options.All.
-func (w *world) traceLoss(m messageKind, from, to *node) {
-	w.hashMessage("the network loses", m, from, to, nil)
+func (w *world) traceLoss(kind messageKind, from, to *node) {
+	w.hashMessage("the network loses", kind, from, to, nil)
 	if w.options.All {
-		// The network does not look into packets, so it cannot tell which ones carry entries.
-		label := strings.Replace(messageNames[m], "AppendEntries", "AppendEntries/Heartbeat", 1)
+		// The network does not look into packets, so it cannot tell whether a packet carries entries.
+		label := strings.Replace(messageNames[kind], "AppendEntries", "AppendEntries/Heartbeat", 1)
 		w.printf("%s ⇥ %s  %s", from.id, to.id, label)
 	}
 }
@@ -106,7 +106,8 @@ func (t *trace) add(r traceRecord) {
 	for _, v := range r.values {
 		b = binary.LittleEndian.AppendUint64(b, v)
 	}
-	if r.event.Rule != "" {
+	isTransition := r.event.Rule != ""
+	if isTransition {
 		e := &r.event
 		b = append(b, e.Rule...)
 		b = append(b, e.Node...)
@@ -127,7 +128,7 @@ func traceNumberOf(n *node) byte {
 	if n == nil {
 		return 0
 	}
-	return byte(n.place + 1)
+	return byte(n.number())
 }
 
 func (t *trace) flush() {

@@ -10,10 +10,10 @@ import "dbdb/raft"
 // transport implements replica.Transport for the current process of server n.
 type transport struct{ n *node }
 
-// Configure implements replica.Transport. It checks the members' addresses, because a real
-// transport would dial them.
+// Configure implements replica.Transport. It records the servers for checkTransportKnows, and checks
+// their addresses, because a real transport would dial them.
 func (t *transport) Configure(c raft.Configuration) {
-	t.n.contacts = c
+	t.n.process.contacts = c
 	for _, m := range c.Members {
 		want := t.n.w.find(m.ID).member()
 		if m.RaftAddr != want.RaftAddr {
@@ -24,10 +24,10 @@ func (t *transport) Configure(c raft.Configuration) {
 
 // RequestVote implements replica.Transport.
 func (t *transport) RequestVote(to raft.NodeID, a raft.RequestVoteArgs, done func(raft.RequestVoteReply, error)) {
-	t.n.w.check.checkRequestVote(t.n, a)
+	t.n.w.checker.checkRequestVote(t.n, a)
 	serve := func(dest *node, a raft.RequestVoteArgs, reply func(raft.RequestVoteReply)) {
 		dest.replica.RequestVote(a, func(rep raft.RequestVoteReply) {
-			dest.w.check.checkRequestVoteReply(dest, a, rep)
+			dest.w.checker.checkRequestVoteReply(dest, a, rep)
 			reply(rep)
 		})
 	}
@@ -36,14 +36,15 @@ func (t *transport) RequestVote(to raft.NodeID, a raft.RequestVoteArgs, done fun
 
 // AppendEntries implements replica.Transport.
 func (t *transport) AppendEntries(to raft.NodeID, a raft.AppendEntriesArgs, done func(raft.AppendEntriesReply, error)) {
-	t.n.w.check.checkAppendEntries(t.n, a)
+	t.n.w.checker.checkAppendEntries(t.n, a)
 	serve := func(dest *node, a raft.AppendEntriesArgs, reply func(raft.AppendEntriesReply)) {
 		dest.leaderHeardAt = dest.w.now
-		acked := ackOf(a) // This must come first, because the replica may modify a.Entries.
+		// Note now what a reply will acknowledge, because the replica may modify a.Entries.
+		acked := ackOf(a)
 		first, last := a.PrevLogIndex+1, a.PrevLogIndex+raft.Index(len(a.Entries))
-		dest.w.check.trackReceivedEntries(dest, first, last)
+		dest.w.checker.trackReceivedEntries(dest, first, last)
 		dest.replica.AppendEntries(a, func(rep raft.AppendEntriesReply) {
-			dest.w.check.checkAppendEntriesReply(dest, acked, rep)
+			dest.w.checker.checkAppendEntriesReply(dest, acked, rep)
 			reply(rep)
 		})
 	}
@@ -52,10 +53,10 @@ func (t *transport) AppendEntries(to raft.NodeID, a raft.AppendEntriesArgs, done
 
 // ReadIndex implements replica.Transport.
 func (t *transport) ReadIndex(to raft.NodeID, a raft.ReadIndexArgs, done func(raft.ReadIndexReply, error)) {
-	check := t.n.w.check
+	check := t.n.w.checker
 	check.checkReadIndexRequest(t.n, to)
 	// The read index must cover everything that was committed when the request was sent.
-	committed := raft.Index(len(check.committed))
+	committed := check.lastCommitted()
 	serve := func(dest *node, a raft.ReadIndexArgs, reply func(raft.ReadIndexReply)) {
 		serveReadIndex(dest, a, func(rep raft.ReadIndexReply) {
 			check.checkReadIndexReply(dest, committed, rep)
@@ -70,12 +71,13 @@ func (t *transport) ReadIndex(to raft.NodeID, a raft.ReadIndexArgs, done func(ra
 func (t *transport) InstallSnapshot(
 	to raft.NodeID, a raft.InstallSnapshotArgs, done func(raft.InstallSnapshotReply, error),
 ) {
-	t.n.w.check.checkInstallSnapshot(t.n, a)
+	t.n.w.checker.checkInstallSnapshot(t.n, a)
 	serve := func(dest *node, a raft.InstallSnapshotArgs, reply func(raft.InstallSnapshotReply)) {
 		dest.leaderHeardAt = dest.w.now
+		// The replica passes only the bytes to its snapshotWorker, whose check needs their source too.
 		dest.snapshots.chunkSource = snapshotSource{term: a.Term, from: a.LeaderID, index: a.LastIncludedIndex}
 		dest.replica.InstallSnapshot(a, func(rep raft.InstallSnapshotReply) {
-			dest.w.check.checkInstallSnapshotReply(dest, a, rep)
+			dest.w.checker.checkInstallSnapshotReply(dest, a, rep)
 			reply(rep)
 		})
 	}
@@ -84,10 +86,10 @@ func (t *transport) InstallSnapshot(
 
 // TimeoutNow implements replica.Transport.
 func (t *transport) TimeoutNow(to raft.NodeID, a raft.TimeoutNowArgs, done func(raft.TimeoutNowReply, error)) {
-	t.n.w.check.checkTimeoutNow(t.n, t.n.w.find(to), a)
+	t.n.w.checker.checkTimeoutNow(t.n, t.n.w.find(to), a)
 	serve := func(dest *node, a raft.TimeoutNowArgs, reply func(raft.TimeoutNowReply)) {
 		dest.replica.TimeoutNow(a, func(rep raft.TimeoutNowReply) {
-			dest.w.check.checkReplyTerm(dest, rep.Term)
+			dest.w.checker.checkReplyTerm(dest, rep.Term)
 			reply(rep)
 		})
 	}

@@ -11,8 +11,8 @@ import (
 // server starts at random with either the old or the new version of the program.
 //
 // Once all members run the new version, the leader appends a configuration that raises the cluster
-// version. An old server must reject that entry. If the old server applied later entries, it would
-// skip the commands that it does not know.
+// version. This file calls that entry the raise. An old server must reject the raise. If the old
+// server applied later entries, it would skip the commands that it does not know.
 
 const (
 	// newVersion is the cluster version after the raise in a random run.
@@ -25,9 +25,10 @@ const (
 // read a disk on which the cluster version has been raised.
 func (n *node) chooseVersion(disk raft.Restored) {
 	w := n.w
-	mixedVersions := w.profile.raiseEvery > 0 && !w.faultFree
+	mixedVersions := w.profile.raiseEvery > 0 && !w.faultsEnded
 	mayRunOld := mixedVersions && !isRaised(disk.Snapshot.Configuration) && !hasRaise(disk.Entries)
-	n.runsOldVersion = mayRunOld && w.rand.oneIn(3)
+	const oldVersionOneIn = 3
+	n.runsOldVersion = mayRunOld && w.rand.oneIn(oldVersionOneIn)
 }
 
 // isRaised reports whether the cluster version has been raised in c. A cluster begins at version 0.

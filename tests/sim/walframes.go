@@ -10,8 +10,8 @@ import (
 
 // This file finds the frames in the WAL on a simulated disk, so that corruption.go can choose which
 // bytes to damage. The WAL is a series of segment files. A segment has a header, followed by frames.
-// A frame has a header and a payload, which holds either Saves or an idle mark. An idle mark proves
-// that the frame before it was synced.
+// A frame has a header and a payload. The payload holds either Saves, which are the core's requests to
+// make state durable, or an idle mark, which proves that the frame before it was synced.
 
 // These constants repeat the layout of a WAL segment from package raft/wal.
 const (
@@ -36,7 +36,7 @@ type extent struct {
 func (e extent) overlaps(o extent) bool { return e.file == o.file && e.from < o.to && o.from < e.to }
 
 // unprovedFrames returns the frames at the end of the WAL that corruption could make look like a
-// torn write: the newest frame of Saves, and the last mark after it, if there is a mark. Only the
+// torn write: the newest frame of Saves, and the last idle mark after it, if there is one. Only the
 // newest segment matters, because its header proves that the older segments were synced.
 func (n *node) unprovedFrames() (unproved []extent) {
 	names := n.logFiles()
@@ -47,10 +47,10 @@ func (n *node) unprovedFrames() (unproved []extent) {
 	data, _ := n.readUsed(name)
 	for _, f := range framesIn(name, data) {
 		if frameHoldsSaves(data, f) {
-			unproved = nil
+			unproved = nil // The frame f proves that all earlier frames were synced.
 		}
 		if len(unproved) > 1 {
-			unproved = unproved[:1] // The mark f replaces the previous mark.
+			unproved = unproved[:1] // The frame f is an idle mark, and replaces the previous idle mark.
 		}
 		unproved = append(unproved, f)
 	}
@@ -66,7 +66,7 @@ func framesIn(name string, segment []byte) (frames []extent) {
 	at := segmentHeaderBytes
 	for at+frameHeaderBytes < len(segment) {
 		header := segment[at : at+frameHeaderBytes]
-		// The header begins with the payload's length. Without the cap, garbage could overflow a 32-bit int.
+		// The header begins with the payload's length. The cap keeps garbage from overflowing a 32-bit int.
 		length := min(binary.LittleEndian.Uint32(header), uint32(len(segment)))
 		end := at + frameHeaderBytes + int(length)
 		storedCRC := binary.LittleEndian.Uint32(header[headerCRCAt:])
@@ -80,7 +80,7 @@ func framesIn(name string, segment []byte) (frames []extent) {
 	return frames
 }
 
-// frameHoldsSaves reports whether a frame of the segment holds Saves, rather than a mark.
+// frameHoldsSaves reports whether a frame of the segment holds Saves, rather than an idle mark.
 func frameHoldsSaves(segment []byte, frame extent) bool {
 	return segment[frame.from+frameHeaderBytes] == frameOfSaves
 }
@@ -109,7 +109,8 @@ func (n *node) filesIn(dir, suffix string) []string {
 	})
 }
 
-// readUsed returns the contents of a file, and their length without the trailing zeros.
+// readUsed returns the contents of a file, and their length without the trailing zeros. The WAL
+// allocates a whole segment in advance, so a segment's unused part is zero.
 func (n *node) readUsed(name string) (data []byte, used int64) {
 	data, err := n.disk.ReadFile(name)
 	if err != nil {
