@@ -178,7 +178,7 @@ func drawProfile(r randomStream) profile {
 			p.drawSlowHardware(r)
 		}
 	}
-	// PatienceTicks lengthens the servers' timeouts, but a scenario expects the usual timeouts.
+	// PatienceTicks makes followers wait longer for their leader, which would upset a scenario.
 	if p.scenario == noScenario && r.oneIn(6) {
 		p.raft.PatienceTicks = drawFrom(r, 1, electionTicks, 200)
 	}
