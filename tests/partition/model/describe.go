@@ -27,7 +27,8 @@ func (w *Write) Describe(key string) history.Op {
 //
 //	GET /v1/kv?prefix=x → [x="a" of index 5], marker 7
 //
-// The line lists the read's first entries, and its entries for key. Pass "" if no key matters more than the others.
+// The marker is the log index at which a scan or a watch is current. The line lists the read's first entries, and its
+// entries for key. Pass "" if no key matters more than the others.
 func (r *Read) Describe(key string) history.Op {
 	entries := excerpt(r.Entries, func(e Entry) bool { return e.Key == key })
 	op := r.As("%s → %s", r.Text, entries)
@@ -55,6 +56,7 @@ func excerpt[T fmt.Stringer](items []T, isRelevant func(T) bool) string {
 	return "[" + strings.Join(shown, ", ") + "]"
 }
 
+// String returns a text such as: set x="a" with TTL 5 if 3.
 func (a Action) String() string {
 	text := a.Kind + " " + a.Key
 	if a.Kind == SetKey {
@@ -66,6 +68,7 @@ func (a Action) String() string {
 	return text
 }
 
+// String returns a text such as: x="a" of index 5.
 func (e Entry) String() string {
 	switch {
 	case e.Deleted:
@@ -81,7 +84,7 @@ func (e Entry) String() string {
 
 // describeTTL returns "" if a key has no TTL, or if the response omitted the TTL.
 func describeTTL(seconds int) string {
-	if seconds <= 0 {
+	if seconds == 0 || seconds == omittedTTL {
 		return ""
 	}
 	return fmt.Sprint(" with TTL ", seconds)

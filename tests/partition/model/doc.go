@@ -6,10 +6,12 @@
 //   - operations.go and history.go: what clients record. describe.go turns that record into text.
 //   - model.go: the steps of the check.
 //   - rebuild.go: how the log is rebuilt from the responses.
-//   - reference.go: the simple store that replays that log, and what it allows a read to show.
+//   - reference.go: the simple store that replays that log.
+//   - allowed.go: what that store allows a read to show.
 //   - wellformed.go: the checks of a response's order and range.
 //   - claims.go: the comparison of conditions, scans and watches with the reference store.
 //   - realtime.go: the check of linearizability.
+//   - vanished.go: the limits on keys that vanish at an unknown index.
 //   - mismatch.go: the evidence for a response that contradicts the reference store.
 //
 // # Terms
@@ -22,4 +24,6 @@
 // A view is a series of reads that build on each other: all batches of one watch, or any other read alone.
 //
 // A write is pending if it may have taken effect, but no response has shown its log index.
+//
+// A version vanishes if it ends at an index that no response names: it expires, or a pending write removes it.
 package model

@@ -14,15 +14,15 @@ type History struct {
 	// IsComplete is set once no more writes will begin. Clients wait for it before their final checks.
 	IsComplete atomic.Bool
 
-	mu     sync.Mutex
+	mu     sync.Mutex // protects writes and views
 	writes []*Write
 	// A view is a series of reads that build on each other: all batches of one watch, or any other read alone. No view
 	// is empty.
 	views [][]*Read
 }
 
-// AddWrite records a write that has returned, whatever its outcome. It keeps a copy in which the values are abbreviated,
-// so that they compare equal to the values in reads.
+// AddWrite records a write that has returned, whatever its outcome. It keeps a copy in which the values are
+// abbreviated, so that they compare equal to the values in reads.
 func (h *History) AddWrite(w Write) {
 	w.Actions = slices.Clone(w.Actions)
 	for k := range w.Actions {
@@ -33,8 +33,8 @@ func (h *History) AddWrite(w Write) {
 	h.writes = append(h.writes, &w)
 }
 
-// AddView records one read, or all batches of a watch in the order of their arrival. The caller must have abbreviated
-// their values with [Abbreviate]. A watch without batches is ignored.
+// AddView records a view: one read, or all batches of a watch in the order of their arrival. The caller must have
+// abbreviated their values with [Abbreviate]. A watch without batches is ignored.
 func (h *History) AddView(batches ...*Read) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -43,8 +43,8 @@ func (h *History) AddView(batches ...*Read) {
 	}
 }
 
-// WritesSoFar returns the writes in the order in which they were recorded. Clients only ever append to that list, so the
-// caller may read it while they go on. The caller must not change it.
+// WritesSoFar returns the writes in the order in which they were recorded. Clients only ever append to that list, so
+// the caller may read it while they go on. The caller must not change it.
 func (h *History) WritesSoFar() []*Write {
 	h.mu.Lock()
 	defer h.mu.Unlock()

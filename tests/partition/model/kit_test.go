@@ -8,12 +8,14 @@ package model
 //	failed x=a       A write is reported to have had no effect.
 //	unknown x=a      A write gets no response.
 //	get x=a@5 -y     A read finds that x is a and has index 5, and that y does not exist.
-//	stale x=a@5      A get need not be current.
+//	stale x=a@5      A get need not show the latest writes.
 //	scan 5 x=a@5     A scan of all keys is current at index 5. It has a limit of two keys.
 //	page 5 x=a@5     A scan says that more keys follow.
 //	backup 5         A scan leaves out the keys that have a TTL.
-//	then 7 -x@6      The history's first scan goes on as a watch. Its batch at index 7 shows a deletion at index 6.
+//	then 7 -x@6      A watch's batch at index 7 shows a deletion at index 6.
 //	reset 7 x=a@5    The watch's next batch is a whole state.
+//
+// A watch continues the history's first read, which must be a scan.
 //
 // The value "brief" has a TTL of 3 s. The value "?" stands for a value that the response omits.
 
@@ -25,6 +27,12 @@ import (
 	"dbdb/tests/partition/history"
 )
 
+const (
+	scanLimit = 2
+	briefTTL  = 3 // in seconds
+)
+
+// parseHistory builds a history from the notation above. It panics at an unknown verb or a malformed index.
 func parseHistory(text string) *History {
 	h := &History{}
 	for k, operation := range strings.Split(text, "; ") {
@@ -37,8 +45,8 @@ func parseHistory(text string) *History {
 		case "get", "stale", "scan", "page", "backup":
 			h.AddView(parseRead(verb, op, index, keys))
 		case "then", "reset":
-			watch := &h.views[0]
-			*watch = append(*watch, parseRead(verb, op, index, keys))
+			const firstRead = 0
+			h.views[firstRead] = append(h.views[firstRead], parseRead(verb, op, index, keys))
 		default:
 			panic("unknown verb " + verb)
 		}
@@ -46,7 +54,7 @@ func parseHistory(text string) *History {
 	return h
 }
 
-// splitOperation returns the index 0 if the operation has no index.
+// splitOperation splits an operation such as "ok 5 x=a -y". The index is 0 if the operation has none.
 func splitOperation(operation string) (verb string, index uint64, keys []string) {
 	words := strings.Fields(operation)
 	verb, rest := words[0], words[1:]
@@ -79,7 +87,7 @@ func parseRead(verb string, op history.Op, index uint64, keys []string) *Read {
 	case "stale":
 		r.Stale = true
 	case "scan", "page", "backup":
-		r.Query = &Query{Limit: 2, SkipTTLs: verb == "backup"}
+		r.Query = &Query{Limit: scanLimit, SkipTTLs: verb == "backup"}
 		r.More = verb == "page"
 	case "then", "reset":
 		r.Query = &Query{}
@@ -131,7 +139,7 @@ func parseIndex(text string) uint64 {
 // ttlOf returns the TTL of a value, in seconds.
 func ttlOf(value string) int {
 	if value == "brief" {
-		return 3
+		return briefTTL
 	}
 	return 0
 }

@@ -3,7 +3,8 @@ package model
 // This file has the steps by which a history is judged.
 //
 // A general linearizability checker must search for an order of the writes. dbdb's responses carry log indexes, so here
-// the order is known. What remains is to check that every response agrees with that order, and the order with real time.
+// the order is known. What remains is to check that every response agrees with that order, and the order with real
+// time.
 
 import (
 	"cmp"
@@ -15,10 +16,10 @@ import (
 
 // model is the state of one call of Check.
 type model struct {
-	*reference
-	found history.Result
-	// losses counts, for each key, the versions whose absence only a pending write can explain. A pending write may have
-	// taken effect, but no response has shown its index.
+	store *reference     // replays the log, and so knows each key's state at each index
+	found history.Result // collects the violations
+	// losses counts, for each key, the versions whose absence only a pending write can explain. A pending write may
+	// have taken effect, but no response has shown its index.
 	losses map[string]int
 	// dispute is the first contradiction between two clients of which either could be right. It may blame the wrong
 	// client, so it is reported only if there is no other violation.
@@ -26,13 +27,13 @@ type model struct {
 }
 
 // Check returns the violations in a history, in the order of their times. The first violation often causes the others.
-// Call it only after all clients have stopped.
+// Call it only after all clients have stopped. It fills in the Index of each write whose index only a read shows.
 func (h *History) Check() []history.Violation {
 	m := model{losses: map[string]int{}}
 
 	// 1. Rebuild the log from the responses, and apply it to a reference store.
 	log := m.rebuildLog(h)
-	m.reference = newReference(log, h.writes)
+	m.store = newReference(log, h.writes)
 
 	// 2. Check the form of each view, which is one read or all batches of a watch. The later steps rely on that form.
 	var wellFormed [][]*Read
@@ -57,7 +58,7 @@ func (h *History) Check() []history.Violation {
 	return m.found.Violations
 }
 
-// viewsWithMarkers returns the scans and watches whose responses have a log index.
+// viewsWithMarkers returns the scans and watches whose responses end with a marker, which is a line with a log index.
 func viewsWithMarkers(views [][]*Read) (marked [][]*Read) {
 	for _, view := range views {
 		if view[0].hasMarker() {
@@ -72,7 +73,7 @@ func viewsWithMarkers(views [][]*Read) (marked [][]*Read) {
 func conditionsAsViews(writes []*Write) (views [][]*Read) {
 	for _, w := range writes {
 		if w.Index == 0 {
-			continue
+			continue // The write is not known to have taken effect.
 		}
 		var expected []Entry
 		for _, a := range w.Actions {
@@ -89,13 +90,13 @@ func conditionsAsViews(writes []*Write) (views [][]*Read) {
 	return views
 }
 
-// violate records a violation with its evidence. The violation's time is when the last of the operations returned.
+// violate records a violation with its evidence. The violation's time is when the last operation in the list returned.
 func (m *model) violate(guarantee, summary string, evidence ...history.Op) {
 	m.found.Add(history.Violation{
 		Kind:      verdict.WrongResult,
 		Guarantee: guarantee,
 		Summary:   summary,
 		At:        evidence[len(evidence)-1].Return,
-		Ops:       slices.Compact(evidence),
+		Ops:       slices.Compact(evidence), // One operation may have been passed twice in a row.
 	})
 }

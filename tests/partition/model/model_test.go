@@ -5,7 +5,11 @@ package model
 //	ok 2 x=a; unknown -x; get x=a@2; get -x
 //
 // says that a write at index 2 set x to a, and that a delete of x got no response. One read then found x with index 2,
-// and the next read found no x. kit_test.go explains the whole notation.
+// and the next read found no x. In a write, x=b/2 sets x only if x has index 2. The value "brief" may expire three
+// operations later. "scan 2" lists all keys at index 2, and "then 3" continues that scan as a watch, up to index 3.
+// kit_test.go explains the whole notation.
+//
+// In the names of the cases, an unknown write is a write without a response, and a swap is a set with a condition.
 
 import (
 	"fmt"
@@ -108,9 +112,9 @@ func TestModelRejectsInvalidHistories(t *testing.T) {
 
 func TestViolationHasOnlyTheOperationsThatContradict(t *testing.T) {
 	// In a long history, each write is followed by a read. One read is outdated by one write.
-	const outdatedAt = 12
+	const firstIndex, outdatedAt, lastIndex = 2, 12, 39
 	var operations []string
-	for index := 2; index < 40; index++ {
+	for index := firstIndex; index <= lastIndex; index++ {
 		shown := index
 		if index == outdatedAt {
 			shown = index - 1

@@ -15,7 +15,8 @@ import (
 
 // A Write is a request with one action, or a transaction.
 type Write struct {
-	history.Op
+	history.Op // the times of the call and the return, and the outcome
+
 	Guarantee string // the guarantee that is violated if the write goes wrong
 	Actions   []Action
 	Index     uint64 // the write's log index, or 0 if neither its response nor a read has shown the index
@@ -42,14 +43,16 @@ const (
 // A Read is a response that shows keys. It may be the response to a get, to a scan, or to a write whose condition
 // failed, or it may be one batch of a watch.
 type Read struct {
-	history.Op
+	history.Op // the times of the call and the return, and the outcome
+
 	Guarantee string // the guarantee that is violated if the read is wrong
 	Entries   []Entry
 
 	// Query is set for a scan or a watch. Such a read also shows that the other keys in its range do not exist, or, if
 	// IsChanges is set, that they did not change.
 	Query *Query
-	// More says that the read is a page that another page follows. It shows nothing about the keys after its last entry.
+	// More says that the read is a page that another page follows. It shows nothing about the keys after its last
+	// entry.
 	More bool
 	// IsChanges says that the entries are a watch's changes since its previous batch, and not a whole state.
 	IsChanges bool
@@ -63,7 +66,8 @@ type Read struct {
 	Applied uint64
 }
 
-// Add appends an entry to a scan, or to a batch of a watch.
+// Add appends an entry to a scan, or to a batch of a watch. If the query asked for keys only, Add marks an empty value
+// as omitted. It keeps any other value, so that the model can object to it.
 func (r *Read) Add(e Entry) {
 	if r.Query.KeysOnly && e.Value == "" {
 		e.Value = omittedValue
@@ -73,8 +77,9 @@ func (r *Read) Add(e Entry) {
 
 func (r *Read) hasMarker() bool { return r.Index != 0 }
 
-// latestEffect returns the time by which a read had taken effect. A read with an unknown outcome stands for the
-// conditions of a write whose response was lost, and the cluster may have tested those at any later time.
+// latestEffect returns the time by which a read had taken effect, which is usually its return. But the model also
+// treats the conditions of a write as a read (see conditionsAsViews). If that write's response was lost, the cluster
+// may have tested the conditions at any later time.
 func (r *Read) latestEffect() time.Duration {
 	if r.Outcome == history.Unknown {
 		return history.Never

@@ -8,16 +8,12 @@ package model
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"sort"
 	"time"
 
 	"dbdb/tests/partition/history"
 )
-
-// endOfLog is above every index of the log.
-const endOfLog = math.MaxUint64
 
 // checkRealTime goes through the operations in the order in which they returned, and tracks how far each shows the log
 // to have come. An operation's floor is how far the log had come before its call.
@@ -28,19 +24,13 @@ func (m *model) checkRealTime(writes []*Write, reads []*Read) {
 	slices.SortStableFunc(reads, func(a, b *Read) int { return cmp.Compare(a.Return, b.Return) })
 
 	var reached checkpoints
-	addWritesUntil := func(at time.Duration) {
-		for len(acknowledged) > 0 && acknowledged[0].Return <= at {
-			w := acknowledged[0]
-			acknowledged = acknowledged[1:]
-			reached.add(checkpoint{at: w.Return, index: w.Index, describe: w.Describe})
-		}
-	}
 	for _, r := range reads {
-		addWritesUntil(r.Return)
-		m.checkRead(r, &reached)
+		acknowledged = reached.addWritesUntil(r.Return, acknowledged)
+		m.checkAndAddRead(r, &reached)
 	}
-	addWritesUntil(history.Never)
+	reached.addWritesUntil(history.Never, acknowledged)
 
+	// A write adds an entry to the log, so its index must be above its floor.
 	for _, w := range writes {
 		floor := reached.before(w.Call)
 		if w.Index != 0 && w.Index <= floor.index {
@@ -50,15 +40,16 @@ func (m *model) checkRealTime(writes []*Write, reads []*Read) {
 	}
 }
 
-// checkRead requires a read to be no older than its floor, and adds what the read shows of the log's progress.
-func (m *model) checkRead(r *Read, reached *checkpoints) {
+// checkAndAddRead requires a read to be no older than its floor, unless the read is stale. It adds the read's index to
+// reached, and notes the keys that the read found missing (see vanished.go).
+func (m *model) checkAndAddRead(r *Read, reached *checkpoints) {
 	floor := reached.before(r.Call)
 	switch {
 	case !r.hasMarker() && r.Stale:
 		// A stale read need only be as new as its node claimed to be.
-		m.findIndex(r, checkpoint{index: r.Applied})
+		m.placeRead(r, checkpoint{index: r.Applied})
 	case !r.hasMarker():
-		index := m.findIndex(r, floor)
+		index := m.placeRead(r, floor)
 		reached.add(checkpoint{at: r.Return, index: index, describe: r.Describe})
 	case r.Index < floor.index && !r.Stale:
 		summary := "a read is older than an operation that returned before its call"
@@ -86,6 +77,18 @@ func (cs *checkpoints) add(next checkpoint) {
 	}
 }
 
+// addWritesUntil adds a checkpoint for each write that had returned by some time, and returns the other writes. The
+// writes must be sorted by their returns.
+func (cs *checkpoints) addWritesUntil(at time.Duration, writes []*Write) (remaining []*Write) {
+	for k, w := range writes {
+		if w.Return > at {
+			return writes[k:]
+		}
+		cs.add(checkpoint{at: w.Return, index: w.Index, describe: w.Describe})
+	}
+	return nil
+}
+
 // before returns the last checkpoint before a time, or the zero checkpoint if there is none.
 func (cs checkpoints) before(at time.Duration) checkpoint {
 	k := sort.Search(len(cs), func(k int) bool { return cs[k].at >= at })
@@ -97,17 +100,18 @@ func (cs checkpoints) before(at time.Duration) checkpoint {
 
 // --- Reads without a marker ---
 
-// findIndex returns the lowest index, at or above floor, whose state explains a read. The lowest index constrains later
-// operations least, so it causes no false alarm. If no index explains the read, findIndex reports that and returns 0.
-func (m *model) findIndex(r *Read, floor checkpoint) uint64 {
-	entries := m.withAbsentKeys(r)
+// placeRead returns the lowest index, at or above floor, whose state explains a read. The lowest index constrains later
+// operations least, so it causes no false alarm. If no index explains the read, placeRead reports that and returns 0.
+// Otherwise, it also notes the keys that the read found missing, unless the read is stale.
+func (m *model) placeRead(r *Read, floor checkpoint) uint64 {
+	entries := m.store.withAbsentKeys(r)
 	earliest := floor.index
 	for _, e := range entries {
 		earliest = max(earliest, e.Index) // A read cannot precede a write that it shows.
 	}
 	index := earliest
 	for {
-		misfit, hasMisfit := m.firstDisallowed(r, entries, index)
+		misfit, hasMisfit := m.store.firstDisallowed(r, entries, index)
 		if !hasMisfit {
 			break
 		}
@@ -120,7 +124,7 @@ func (m *model) findIndex(r *Read, floor checkpoint) uint64 {
 	}
 	for _, e := range entries {
 		if !e.exists() && !r.Stale {
-			m.noteMissing(r, m.at(e.Key, index))
+			m.noteMissing(r, m.store.versionAt(e.Key, index))
 		}
 	}
 	return index
@@ -131,62 +135,20 @@ func (m *model) nextCandidate(r *Read, shown Entry, index uint64) (next uint64, 
 	if shown.exists() {
 		return 0, false // A version never comes back, so only a missing key can fit a later index.
 	}
-	versions := m.during(shown.Key, index, endOfLog)
-	current, later := versions[0], versions[1:]
+	current := m.store.versionAt(shown.Key, index)
+	later := m.store.versionsAfter(shown.Key, index)
 	switch {
-	case m.mayHaveVanished(current, r):
-		next = current.seenUntil + 1
+	case m.store.mayHaveVanished(current, r):
+		next = current.seenUntil + 1 // The key may be gone just after the last index at which a client saw it.
 	case len(later) > 0:
-		next = later[0].from
+		next = later[0].from // The key's next write may have removed it.
 	default:
 		return 0, false
 	}
 	// The read cannot move past a write that was called only after the read had returned.
-	from, _ := slices.BinarySearch(m.indexes, index+1)
-	to, _ := slices.BinarySearch(m.indexes, next+1)
-	isAfterRead := func(passed uint64) bool { return m.log[passed].Call > r.Return }
-	return next, !slices.ContainsFunc(m.indexes[from:to], isAfterRead)
-}
-
-// --- Keys that vanish ---
-//
-// A key can vanish at an unknown index: it can expire, or a write whose response was lost can remove it. Real time still
-// sets two limits. A version that is gone stays gone, and each such write removes at most one version.
-
-// noteMissingAtMarker notes the keys that a scan lacks, or that a watch shows as deleted.
-func (m *model) noteMissingAtMarker(r *Read) {
-	entries := r.Entries
-	if !r.IsChanges {
-		entries = m.withAbsentKeys(r)
-	}
-	for _, e := range entries {
-		switch {
-		case e.Deleted:
-			m.noteMissing(r, m.at(e.Key, e.Index))
-		case !e.exists():
-			m.noteMissing(r, m.at(e.Key, r.Index))
-		}
-	}
-}
-
-// noteMissing records the first read that found a version gone. Unless the version can have expired or been replaced,
-// its loss uses up one of the writes that may have removed the key.
-func (m *model) noteMissing(r *Read, v *version) {
-	if !v.exists() || v.missedBy != nil || r.skipsKeyWithTTL(v.TTL) {
-		return
-	}
-	v.missedBy = r
-
-	laterVersions := m.during(v.Key, v.from, endOfLog)[1:]
-	mayPrecedeRead := func(later *version) bool { return later.write.Call <= r.latestEffect() }
-	if v.TTL != 0 || slices.ContainsFunc(laterVersions, mayPrecedeRead) {
-		return
-	}
-	m.losses[v.Key]++
-	// If no write can have removed the key, the read is reported as a mismatch instead.
-	removals := m.pendingRemovals(v.Key)
-	if removals > 0 && m.losses[v.Key] > removals {
-		summary := "a key vanished more often than unknown writes could remove it"
-		m.violate(r.Guarantee, summary, v.write.Describe(v.Key), r.Describe(v.Key))
-	}
+	from, _ := slices.BinarySearch(m.store.indexes, index+1)
+	to, _ := slices.BinarySearch(m.store.indexes, next+1)
+	isAfterRead := func(passed uint64) bool { return m.store.log[passed].Call > r.Return }
+	passedIndexes := m.store.indexes[from:to] // These indexes are above index, and at most next.
+	return next, !slices.ContainsFunc(passedIndexes, isAfterRead)
 }

@@ -31,17 +31,20 @@ func (m *model) rebuildLog(h *History) map[uint64]*Write {
 	for _, r := range reads {
 		for _, e := range r.Entries {
 			w := writeOf[keyValue{e.Key, e.Value}]
+			// The empty value is not unique, and a missing key has no write's index.
 			identifiesWrite := w != nil && e.Value != "" && e.Index != 0
 			if identifiesWrite && e.Index != w.Index {
-				m.learnIndex(log, w, r, e)
+				m.learnOrRejectIndex(log, w, r, e)
 			}
 		}
 	}
 	return log
 }
 
-// learnIndex handles an entry of the read r that shows the value of w, at an index that w is not known to have.
-func (m *model) learnIndex(log map[uint64]*Write, w *Write, r *Read, shown Entry) {
+// learnOrRejectIndex handles a read r that shows the value of the write w, at an index that w is not known to have. If
+// the write's index was unknown, the write enters the log. If the write has failed or has another index, then the write
+// or the read is wrong.
+func (m *model) learnOrRejectIndex(log map[uint64]*Write, w *Write, r *Read, shown Entry) {
 	switch {
 	case w.Outcome == history.Failed:
 		m.found.Add(history.Violation{
@@ -62,7 +65,7 @@ func (m *model) learnIndex(log map[uint64]*Write, w *Write, r *Read, shown Entry
 	}
 }
 
-// addToLog puts a write at its index, which must be free.
+// addToLog puts a write at its index. It reports a violation if another write is already there.
 func (m *model) addToLog(log map[uint64]*Write, w *Write) {
 	if other := log[w.Index]; other != nil {
 		m.violate(history.Linearizability, "two writes have the same log index", other.Describe(""), w.Describe(""))

@@ -1,18 +1,17 @@
 package model
 
-// This file is the reference store: it replays the log, and decides what a read may show at each index. It shares no
-// code with kvstore, so it does not share kvstore's bugs.
+// This file is the reference store: it replays the log, and keeps every version of every key. It shares no code with
+// kvstore, so it does not share kvstore's bugs.
 //
-// Two kinds of change have no known index: expiries, and pending writes. A write is pending if it may have taken effect,
-// but no response has shown its index. The reference allows both kinds wherever no read contradicts them. It judges
-// each key on its own, so it would not notice half of a transaction that stays pending.
+// A write is pending if it may have taken effect, but no response has shown its index. Such a write cannot be replayed,
+// so the store keeps it aside. allowed.go decides what a read may show, given the versions and the pending writes.
 
 import (
 	"maps"
+	"math"
 	"slices"
 	"sort"
 	"time"
-	"unicode/utf8"
 
 	"dbdb/tests/partition/history"
 )
@@ -28,11 +27,13 @@ type reference struct {
 
 // A version is the state of a key from one write until the next write.
 type version struct {
-	Entry
+	Entry // what a read shows of this version
+
 	from  uint64 // the index of the write, even if the write deleted the key
 	write *Write // nil in a key's first version
 
-	// The check fills in these fields. They limit when the version can have vanished.
+	// The check fills in these fields. They limit when the version can have expired, or been removed by a pending
+	// write.
 	seenUntil uint64  // the highest index at which a client has seen the version
 	seenBy    []*Read // that client's read, or the batches of its watch
 	missedBy  *Read   // the first read that found the version gone
@@ -79,7 +80,7 @@ func (ref *reference) apply(index uint64, w *Write) {
 		case DeleteKey:
 			v.Entry = Entry{Key: a.Key}
 		case CheckKey:
-			continue
+			continue // A check changes nothing.
 		}
 		ref.versions[a.Key] = append(ref.versions[a.Key], v)
 	}
@@ -87,16 +88,25 @@ func (ref *reference) apply(index uint64, w *Write) {
 
 // --- Looking up versions ---
 
-// at returns the version that a key had at an index.
-func (ref *reference) at(key string, index uint64) *version { return ref.during(key, index, index)[0] }
+// versionAt returns the version that a key had at an index.
+func (ref *reference) versionAt(key string, index uint64) *version {
+	return ref.versionsDuring(key, index, index)[0]
+}
 
-// during returns the versions that a key had from one index to another, inclusive.
-func (ref *reference) during(key string, from, to uint64) []*version {
+// versionsAfter returns the versions of a key that were written after an index.
+func (ref *reference) versionsAfter(key string, index uint64) []*version {
+	const endOfLog = math.MaxUint64
+	return ref.versionsDuring(key, index, endOfLog)[1:]
+}
+
+// versionsDuring returns the versions that a key had from one index to another, inclusive.
+func (ref *reference) versionsDuring(key string, from, to uint64) []*version {
 	versions := ref.versionsOf(key)
 	firstAfter := func(index uint64) int {
 		return sort.Search(len(versions), func(k int) bool { return versions[k].from > index })
 	}
-	return versions[firstAfter(from)-1 : firstAfter(to)]
+	current := firstAfter(from) - 1 // A key's first version begins at index 0, so some version is current.
+	return versions[current:firstAfter(to)]
 }
 
 // versionsOf returns all versions of a key. A key that no write has named has one version, in which it does not exist.
@@ -126,73 +136,4 @@ func (ref *reference) withAbsentKeys(r *Read) []Entry {
 		}
 	}
 	return entries
-}
-
-// --- What a read may show ---
-
-// allows reports whether a read may show an entry as the key's state at an index.
-func (ref *reference) allows(r *Read, shown Entry, index uint64) bool {
-	v := ref.at(shown.Key, index)
-	switch {
-	case !shown.exists():
-		if !v.exists() || r.skipsKeyWithTTL(v.TTL) {
-			return true
-		}
-		return index > v.seenUntil && ref.mayHaveVanished(v, r)
-	case shown.Index != v.Index:
-		// Only a pending write can explain another index. A unique value would have put its write into the log, so the
-		// entry must lack such a value. Its index must also be free, and lie between the version and the read.
-		isAnonymous := shown.Value == omittedValue || shown.Value == BinaryValue || shown.Value == ""
-		fitsLog := ref.log[shown.Index] == nil && v.from < shown.Index && shown.Index <= index
-		return isAnonymous && fitsLog && ref.mayHaveBeenSet(shown.Key, r.latestEffect())
-	case v.wasMissedBefore(r) && !r.Stale:
-		return false // A version that is gone stays gone.
-	}
-	isRightlyBinary := shown.Value == BinaryValue && !utf8.ValidString(v.Value)
-	valueMatches := shown.Value == v.Value || shown.Value == omittedValue || isRightlyBinary
-	ttlMatches := shown.TTL == v.TTL || shown.TTL == omittedTTL
-	return valueMatches && ttlMatches
-}
-
-// firstDisallowed returns the first of the entries that a read may not show at an index.
-func (ref *reference) firstDisallowed(r *Read, entries []Entry, index uint64) (misfit Entry, found bool) {
-	for _, e := range entries {
-		if !ref.allows(r, e, index) {
-			return e, true
-		}
-	}
-	return Entry{}, false
-}
-
-// mayHaveVanished reports whether a version may have expired before a read, or a pending write may have hidden the key
-// from that read. Such a write deletes the key, or gives it a TTL that runs out or that makes a backup skip the key.
-func (ref *reference) mayHaveVanished(v *version, r *Read) bool {
-	readAt := r.latestEffect()
-	mayHaveExpired := func(setAt time.Duration, ttl int) bool {
-		return ttl != 0 && setAt+time.Duration(ttl)*time.Second <= readAt
-	}
-	if v.write != nil && mayHaveExpired(v.write.Call, v.TTL) {
-		return true
-	}
-	return slices.ContainsFunc(ref.pending[v.Key], func(a pendingAction) bool {
-		// A condition that expects a later index may have held after another pending write.
-		conditionMayHold := a.Condition == nil || *a.Condition >= v.Index
-		hidesKey := a.Kind == DeleteKey || mayHaveExpired(a.call, a.TTL) || r.skipsKeyWithTTL(a.TTL)
-		return a.call <= readAt && conditionMayHold && hidesKey
-	})
-}
-
-// mayHaveBeenSet reports whether a pending write may have set a key by some time.
-func (ref *reference) mayHaveBeenSet(key string, by time.Duration) bool {
-	return slices.ContainsFunc(ref.pending[key], func(a pendingAction) bool { return a.call <= by && a.Kind == SetKey })
-}
-
-// pendingRemovals counts the pending writes that delete a key, or give it a TTL.
-func (ref *reference) pendingRemovals(key string) (count int) {
-	for _, a := range ref.pending[key] {
-		if a.Kind == DeleteKey || a.TTL != 0 {
-			count++
-		}
-	}
-	return count
 }

@@ -7,53 +7,60 @@ package model
 
 import "slices"
 
-// checkForm reports the first flaw in a view as a violation. It returns true if there is none.
+// checkForm reports the first flaw in a view, which is one read or all batches of a watch, as a violation. It returns
+// true if the view has no flaw.
 func (m *model) checkForm(view []*Read) (isWellFormed bool) {
-	previous := view[0] // The first read has no predecessor, and comparing it with itself does no harm.
+	previousRead := view[0] // The first read has no predecessor, and comparing it with itself does no harm.
 	for _, r := range view {
-		flaw, key := m.findFlaw(previous, r)
+		flaw, key := m.findFlaw(previousRead, r)
 		if flaw != "" {
-			m.violate(r.Guarantee, flaw, previous.Describe(key), r.Describe(key))
+			m.violate(r.Guarantee, flaw, previousRead.Describe(key), r.Describe(key))
 			return false
 		}
-		previous = r
+		previousRead = r
 	}
 	return true
 }
 
-// findFlaw describes what is wrong with a read that follows previous in its view, or returns "". If the flaw concerns a
-// key, findFlaw also returns that key.
-func (m *model) findFlaw(previous, r *Read) (flaw, key string) {
+// findFlaw describes what is wrong with the read r, which follows previousRead in its view, or returns "". If the flaw
+// concerns a key, findFlaw also returns that key.
+func (m *model) findFlaw(previousRead, r *Read) (flaw, key string) {
 	if r.Query == nil {
 		return "", "" // A read of single keys has no range and no order.
 	}
-	var last Entry
+	var previousEntry Entry
 	for _, e := range r.Entries {
-		if flaw := findEntryFlaw(previous, r, last, e); flaw != "" {
+		if flaw := findEntryFlaw(previousRead, r, previousEntry, e); flaw != "" {
 			return flaw, e.Key
 		}
-		last = e
+		previousEntry = e
 	}
+	lastKey := previousEntry.Key
 	hasLimit := r.Query.Limit != 0
 	switch {
-	case r.Index < previous.Index:
+	case r.Index < previousRead.Index:
 		return "a watch went back to an earlier index", ""
 	case hasLimit && len(r.Entries) > r.Query.Limit:
 		return "a page exceeds its limit", ""
 	case r.More && (!hasLimit || len(r.Entries) == 0):
+		// Only a scan with a limit has pages, and an empty page gives the client no key to continue from.
 		return "a scan ended early", ""
-	case r.More && r.hasMarker() && !m.mayHaveKeyAfter(r, last.Key):
-		return "a page announces more keys, but none follows", last.Key
+	case r.More && r.hasMarker() && !m.mayHaveKeyAfter(r, lastKey):
+		return "a page announces more keys, but none follows", lastKey
 	}
 	return "", ""
 }
 
-// findEntryFlaw describes what is wrong with the entry e of the read r, or returns "". The entry before e is last.
+// findEntryFlaw describes what is wrong with the entry e of the read r, or returns "". previousRead precedes r in its
+// view, and previousEntry precedes e in r.
 //
 // A state lists existing keys in the order of their names. A batch of changes is in the order of the log, and all its
 // changes come after the marker of the previous batch.
-func findEntryFlaw(previous, r *Read, last, e Entry) string {
+func findEntryFlaw(previousRead, r *Read, previousEntry, e Entry) string {
 	hasUnwantedValue := r.Query.KeysOnly && e.Value != omittedValue
+	isOutOfKeyOrder := e.Key <= previousEntry.Key
+	isOutOfLogOrder := e.Index < previousEntry.Index // The changes of a transaction share an index.
+	belongsToEarlierBatch := e.Index <= previousRead.Index
 	switch {
 	case !r.Query.Contains(e.Key):
 		return "a response has a key that was not requested"
@@ -61,9 +68,9 @@ func findEntryFlaw(previous, r *Read, last, e Entry) string {
 		return "a response has a value or a key that it must leave out"
 	case r.hasMarker() && e.Index > r.Index:
 		return "a key is newer than the progress marker after it"
-	case !r.IsChanges && (e.Key <= last.Key || e.Deleted):
+	case !r.IsChanges && (isOutOfKeyOrder || e.Deleted):
 		return "a state is out of key order, or has a deletion"
-	case r.IsChanges && (e.Index <= previous.Index || e.Index < last.Index):
+	case r.IsChanges && (belongsToEarlierBatch || isOutOfLogOrder):
 		return "a watch's change is repeated or late, or a marker split its transaction"
 	}
 	return ""
@@ -72,10 +79,10 @@ func findEntryFlaw(previous, r *Read, last, e Entry) string {
 // mayHaveKeyAfter reports whether a page's query may match another key after the page's last key. A key counts if it
 // exists at the page's index, or if a write with an unknown outcome may have set it.
 func (m *model) mayHaveKeyAfter(page *Read, lastKey string) bool {
-	return slices.ContainsFunc(m.keys, func(key string) bool {
+	return slices.ContainsFunc(m.store.keys, func(key string) bool {
 		if key <= lastKey || !page.Query.Contains(key) {
 			return false
 		}
-		return m.at(key, page.Index).exists() || m.mayHaveBeenSet(key, page.Return)
+		return m.store.versionAt(key, page.Index).exists() || m.store.mayHaveBeenSet(key, page.Return)
 	})
 }
