@@ -23,72 +23,79 @@ import (
 	"dbdb/tests/verdict"
 )
 
+// allKeys is the prefix that every key has.
+const allKeys = ""
+
 // restoreBackups exports and restores backups until the faults end.
-func restoreBackups(r *run.Env) {
-	target := r.NewRestoreClient()
+func restoreBackups(env *run.Env) {
+	target := env.NewRestoreClient()
 	defer target.Close()
-	r.Await("the other cluster starts", func() bool {
-		_, err := target.List(r.Ctx, "")
+	env.Await("the other cluster starts", func() bool {
+		_, err := target.List(env.Ctx, allKeys)
 		return err == nil
 	})
-	for node := 0; r.Running(); node = (node + 1) % r.Size {
-		r.Think(150 * time.Millisecond)
-		backup, contents, err := export(r, node)
+	for node := 0; env.Running(); node = (node + 1) % env.Size {
+		env.Think(150 * time.Millisecond)
+		backup, contents, err := export(env, node)
 		if err != nil {
 			continue // A fault may keep the node from serving the export.
 		}
-		r.Recorded.AddView(contents)
-		checkRestore(r, target, backup, contents)
+		env.Recorded.AddView(contents)
+		checkRestore(env, target, backup, contents)
 	}
 }
 
 // export runs dbdb export at a node. It returns the command's output, and the same contents as a read for the model.
-func export(r *run.Env, node int) (backup []byte, contents *model.Read, err error) {
-	op := history.Op{Client: "backup at " + history.NodeName(node), Text: "dbdb export", Call: r.Now()}
+func export(env *run.Env, node int) (backup []byte, contents *model.Read, err error) {
+	op := history.Op{Client: "backup at " + history.NodeName(node), Text: "dbdb export", Call: env.Now()}
 	var output bytes.Buffer
-	ctx, cancel := context.WithTimeout(r.Ctx, time.Second+r.World.TimeForSteps(2))
-	err = r.Command(ctx, nil, &output, "export", "--http", r.NodeAddr(node), appPrefix)
+	// The timeout only keeps a faulty node from holding the workload up. An export that times out is skipped.
+	const exportSteps = 2 // A slow cluster gets extra time for so many round trips, each with an fsync.
+	ctx, cancel := context.WithTimeout(env.Ctx, time.Second+env.World.TimeForSteps(exportSteps))
+	var noInput io.Reader
+	err = env.Command(ctx, noInput, &output, "export", "--http", env.NodeAddr(node), appPrefix)
 	cancel()
 	if err != nil {
 		return nil, nil, err
 	}
-	op.Return = r.Now()
+	op.Return = env.Now()
 	op.Outcome = history.Succeeded
 
 	// A backup has the format of a scan, but leaves out the keys that have a TTL.
 	backup = output.Bytes()
 	contents = &model.Read{Op: op, Guarantee: history.Backups, Query: &model.Query{Prefix: appPrefix, SkipTTLs: true}}
-	readBatch(r, json.NewDecoder(bytes.NewReader(backup)), contents)
+	lines := json.NewDecoder(bytes.NewReader(backup))
+	readBatch(env, lines, contents) // This fills in the entries and the log index of contents.
 	return backup, contents, nil
 }
 
 // checkRestore restores a backup, and requires the target cluster to have exactly the backup's contents.
-func checkRestore(r *run.Env, target *client.Client, backup []byte, contents *model.Read) {
-	restored, err := restore(r, target, backup)
-	if errors.Is(err, client.ErrOutcomeUnknown) && r.World.HasSlowestDisks() {
+func checkRestore(env *run.Env, target *client.Client, backup []byte, contents *model.Read) {
+	restored, err := restore(env, target, backup)
+	if errors.Is(err, client.ErrOutcomeUnknown) && env.World.HasSlowestDisks() {
 		return // A write may time out on such disks, and import does not retry a deletion.
 	}
 	isEqual := func(saved model.Entry, found client.Entry) bool {
 		return saved.Key == found.Key && saved.Value == model.Abbreviate(found.Value)
 	}
-	r.Checked(history.Backups, 1)
+	env.Checked(history.Backups, 1)
 	switch {
-	case r.Ctx.Err() != nil: // The run was aborted, which may have interrupted the import.
+	case env.Ctx.Err() != nil: // The run was aborted, which may have interrupted the import.
 	case err != nil:
 		summary := fmt.Sprint("a backup could not be restored: ", err)
-		r.Violate(verdict.NoProgress, history.Backups, summary, contents.Describe(""))
+		env.Violate(verdict.NoProgress, history.Backups, summary, contents.Describe(""))
 	case !slices.EqualFunc(contents.Entries, restored, isEqual):
 		summary := "a restored cluster differs from its backup"
-		imported := r.Event("restore", "dbdb import --exact → %d keys", len(restored))
-		r.Violate(verdict.WrongResult, history.Backups, summary, contents.Describe(""), imported)
+		imported := env.Event("restore", "dbdb import --exact → %d keys", len(restored))
+		env.Violate(verdict.WrongResult, history.Backups, summary, contents.Describe(""), imported)
 	}
 }
 
 // restore imports a backup into the target cluster, and returns all keys that the target then has.
-func restore(r *run.Env, target *client.Client, backup []byte) ([]client.Entry, error) {
-	err := r.Command(r.Ctx, bytes.NewBuffer(backup), io.Discard, "import", "--http", r.RestoreTarget, "--exact")
+func restore(env *run.Env, target *client.Client, backup []byte) ([]client.Entry, error) {
+	err := env.Command(env.Ctx, bytes.NewBuffer(backup), io.Discard, "import", "--http", env.RestoreTarget, "--exact")
 	if err != nil {
 		return nil, err
 	}
-	return target.List(r.Ctx, "")
+	return target.List(env.Ctx, allKeys)
 }

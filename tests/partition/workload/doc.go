@@ -9,21 +9,26 @@
 //   - retries.go: a late copy of a write gets the result of the first copy.
 //   - gateway.go and identity.go: the Go client copes with a gateway, and with a cluster that is replaced.
 //   - quota.go and replicas.go: the store stays within its quota, and all nodes end with the same state.
+//   - lonewatch.go: a node's only watch shows a change, even if it begins just as the previous watch ends.
 //   - ledger.go: each write of a burst takes effect at most once. Package nemesis sends the bursts.
 //
 // The other workloads share the keys under "app/". They record what they see, and package model judges the record:
 //
 //   - users.go sends the random operations of generator.go, and record.go records the results.
 //   - rawuser.go sends those operations over HTTP. gouser.go and update.go send them through the Go client.
-//   - watch.go runs watches, and watchstream.go reads their responses.
+//   - watchers.go starts watches, watch.go runs each watch, and watchstream.go reads its responses.
 //   - backup.go exports and imports the keys.
 //   - overflow.go writes more data than a page or a node's change buffer holds.
 //
 // wire.go has the formats of the HTTP API, for all workloads.
 //
+// The odds of random choices, such as run.OneIn(4), and the pauses of Env.Think only set the mix of a workload. No
+// check depends on their exact values.
+//
 // # Terms
 //
-// A raw client speaks HTTP to one node, and sends each request once. The Go client, in contrast, retries.
+// A user is a goroutine that sends random operations on the keys under "app/". A raw user speaks HTTP to one node, and
+// sends each request once. A Go user calls the Go client, which retries.
 //
 // A keyed write is a write with an idempotency key. Its position is a log index that was committed before the write's
 // first attempt. The cluster remembers the results of recent keyed writes only. The position tells the cluster whether

@@ -4,8 +4,11 @@ package workload
 // two promises:
 //
 //   - An error never says that an applied write had no effect, whatever the gateway responds.
-//   - A write that waits long for its first attempt gets a new position. A position is a log index that was committed
-//     before that attempt (see doc.go). The cluster may reject an old position, and the outcome is then unknown.
+//   - A write that waits long for its first attempt gets a new position.
+//
+// A position is a log index that was committed before the write's first attempt. The cluster remembers only recent
+// writes, so it cannot tell whether a write with an old position is a retry. It rejects that write, and the outcome is
+// then unknown.
 
 import (
 	"context"
@@ -26,32 +29,33 @@ import (
 
 const (
 	gatewayKey = "gateway"
-	// positionAge is just above the age at which the client replaces the position of an unsent write.
-	positionAge = 2500 * time.Millisecond
+	// outdatedPositionAge is just above the age at which the client replaces the position of an unsent write.
+	outdatedPositionAge = 2500 * time.Millisecond
 )
 
 // A gatewayUser writes one key through the gateway.
 type gatewayUser struct {
-	*run.Env
+	*run.Env // the run, which has the clock and takes the verdicts
+
 	client    *client.Client  // knows only the gateway's address
 	inspector *run.HTTPClient // talks directly to the node behind the gateway
 }
 
 // useGateway checks one of the two promises in each round, with the gateway in front of the next node.
-func useGateway(r *run.Env) {
+func useGateway(env *run.Env) {
 	u := gatewayUser{
-		Env:       r,
-		inspector: r.NewHTTPClient(history.Errors, "inspector", 0, time.Second),
-		client:    r.NewClientAt(cluster.GatewayAddr, &run.Link{NoHandicaps: true}),
+		Env:       env,
+		inspector: env.NewHTTPClient(history.Errors, "inspector", firstNode, time.Second),
+		client:    env.NewClientAt(cluster.GatewayAddr, &run.Link{NoHandicaps: true}),
 	}
-	for round := 0; r.Running(); round++ {
+	for round := 0; env.Running(); round++ {
 		u.inspector.NextNode()
 		if run.OneIn(2) {
 			u.loseResponses(fmt.Sprint("value ", round))
 		} else {
 			u.writeWhileOffline()
 		}
-		r.Think(300 * time.Millisecond)
+		env.Think(300 * time.Millisecond)
 	}
 }
 
@@ -64,14 +68,16 @@ func (u gatewayUser) loseResponses(value string) {
 		contentType = "application/problem+json"
 	}
 	stopGateway := u.startGateway(func(resp *http.Response) {
-		if resp.Request.Method != http.MethodGet {
+		isWrite := resp.Request.Method != http.MethodGet
+		if isWrite {
 			clear(resp.Header)
 			cluster.ReplaceResponse(resp, http.StatusServiceUnavailable, contentType, body)
 		}
 	})
 	defer stopGateway()
 
-	write := u.set(value, rand.N(time.Second))
+	timeout := rand.N(time.Second) // The client retries until its timeout, so the call ends at a random point.
+	write := u.set(value, timeout)
 	read := u.inspector.Send(http.MethodGet, keyPath(gatewayKey), "")
 	if read.Outcome != history.Succeeded {
 		return
@@ -91,16 +97,20 @@ func (u gatewayUser) loseResponses(value string) {
 // even a new position.
 func (u gatewayUser) writeWhileOffline() {
 	// A first write gives the client a position, which then grows old.
-	stopGateway := u.startGateway(func(*http.Response) {})
+	changeNothing := func(*http.Response) {}
+	stopGateway := u.startGateway(changeNothing)
 	u.set("online", time.Second)
 	stopGateway()
 	u.Sleep(200 * time.Millisecond) // The client must see its connections close, even if its goroutines are delayed.
 
+	// The second write waits for the gateway, while the delete advances the log.
+	const timeout = outdatedPositionAge + 2*time.Second // The write outlasts the gateway's absence.
 	written := make(chan history.Op)
-	go func() { written <- u.set("offline", positionAge+2*time.Second) }()
+	go func() { written <- u.set("offline", timeout) }()
 	deleted := u.inspector.Send(http.MethodDelete, keyPath(gatewayKey), "")
-	u.Sleep(positionAge)
+	u.Sleep(outdatedPositionAge)
 
+	// The gateway returns, and notes the position with which the write arrives.
 	var sentPosition atomic.Uint64
 	stopGateway = u.startGateway(func(resp *http.Response) {
 		_, index, _ := strings.Cut(resp.Request.Header.Get("Dbdb-Position"), "-") // The header is CLUSTER-INDEX.

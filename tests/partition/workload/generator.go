@@ -1,7 +1,9 @@
 package workload
 
 // This file draws the random keys, values, writes and queries that users send. Package model judges the results, so the
-// choices serve two ends: they provoke conflicts, and they leave the model few excuses for a wrong response.
+// choices serve two ends: they provoke conflicts, and they make a wrong response easy to tell from a right response.
+//
+// The odds only set the mix of operations. No check depends on their exact values.
 
 import (
 	"fmt"
@@ -22,14 +24,29 @@ const (
 	coldPrefix = appPrefix + "cold/"
 	// Keys under oncePrefix are written once, so no later write hides their loss.
 	oncePrefix = appPrefix + "once/"
-	// manyKeys is enough keys to span several nodes of the store's tree, and more than a scan copies.
+)
+
+// A seed has either few or many keys under coldPrefix.
+const (
+	fewKeys = 20
+	// manyKeys span several nodes of the store's tree. They also exceed kvstore's maxCopiedEntries, above which a scan
+	// takes another path through the store.
 	manyKeys = 200
+)
+
+// A seed limits its values to about one of these sizes, in bytes.
+const (
+	smallValueSize  = 100
+	mediumValueSize = 6 << 10
+	largeValueSize  = 40 << 10
 )
 
 // These TTLs are in seconds.
 const (
-	noTTL     = 0
-	oneDayTTL = 86400 // outlasts every run
+	noTTL        = 0
+	oneSecondTTL = 1
+	twoSecondTTL = 2
+	oneDayTTL    = 86400 // outlasts every run
 )
 
 // hotKeys are few, so that users conflict. Some are prefixes of others, and some need escaping.
@@ -52,18 +69,18 @@ type generator struct {
 
 // newGenerator lets the seed decide how much data there is. Much data slows a run down, and does not fit a cluster
 // that has a quota or is slow.
-func newGenerator(r *run.Env, id int) *generator {
+func newGenerator(env *run.Env, id int) *generator {
 	g := &generator{
 		id:           id,
-		coldKeys:     20,
-		largestValue: 100,
-		transactions: r.World.Runs(history.Atomicity),
+		coldKeys:     fewKeys,
+		largestValue: smallValueSize,
+		transactions: env.World.Runs(history.Atomicity),
 		lastSeen:     map[string]uint64{},
 	}
-	if r.World.TakesHeavyLoad() {
-		choices := cluster.Stream(r.Seed, cluster.DataStream) // All generators of a run make the same choices.
-		g.coldKeys = cluster.OneOf(choices, g.coldKeys, manyKeys)
-		g.largestValue = cluster.OneOf(choices, g.largestValue, 6<<10, 40<<10)
+	if env.World.TakesHeavyLoad() {
+		choices := cluster.Stream(env.Seed, cluster.DataStream) // All generators of a run make the same choices.
+		g.coldKeys = cluster.OneOf(choices, fewKeys, manyKeys)
+		g.largestValue = cluster.OneOf(choices, smallValueSize, mediumValueSize, largeValueSize)
 	}
 	return g
 }
@@ -77,19 +94,22 @@ func (g *generator) remember(entries []model.Entry) {
 
 // --- Writes ---
 
-// write returns the actions of one write.
+// write returns the actions of one write. Most writes have a single action.
 func (g *generator) write() []model.Action {
-	switch {
-	case run.OneIn(20 + g.valuesDrawn): // New keys become ever rarer, so that the store stays small.
+	isNewKey := run.OneIn(20 + g.valuesDrawn) // New keys become ever rarer, so that the store stays small.
+	if isNewKey {
 		key := oncePrefix + g.uniqueValue()
 		return []model.Action{{Kind: model.SetKey, Key: key, Value: g.value(), TTL: pick(noTTL, oneDayTTL)}}
-	case !g.transactions || !run.OneIn(3):
-		return []model.Action{g.action(g.key())}
-	case run.OneIn(20):
-		return g.bulkTransaction()
-	default:
-		return g.smallTransaction()
 	}
+	isTransaction := g.transactions && run.OneIn(3)
+	if !isTransaction {
+		return []model.Action{g.action(g.key())}
+	}
+	isBulk := run.OneIn(20)
+	if isBulk {
+		return g.bulkTransaction()
+	}
+	return g.smallTransaction()
 }
 
 // smallTransaction sets, deletes or checks up to three keys.
@@ -97,7 +117,8 @@ func (g *generator) smallTransaction() (actions []model.Action) {
 	keys := g.distinctKeys(1 + rand.IntN(3))
 	for _, key := range keys {
 		a := g.action(key)
-		if run.OneIn(4) {
+		onlyChecks := run.OneIn(4)
+		if onlyChecks {
 			a = model.Action{Kind: model.CheckKey, Key: key, Condition: g.condition(key)}
 		}
 		actions = append(actions, a)
@@ -108,8 +129,9 @@ func (g *generator) smallTransaction() (actions []model.Action) {
 // bulkTransaction sets or deletes consecutive cold keys, so that the store grows and shrinks.
 func (g *generator) bulkTransaction() (actions []model.Action) {
 	a := model.Action{Kind: model.DeleteKey}
-	if !run.OneIn(3) {
-		a = model.Action{Kind: model.SetKey, Value: g.uniqueValue(), TTL: pick(noTTL, noTTL, noTTL, 1)}
+	isDelete := run.OneIn(3)
+	if !isDelete {
+		a = model.Action{Kind: model.SetKey, Value: g.uniqueValue(), TTL: pick(noTTL, noTTL, noTTL, oneSecondTTL)}
 	}
 	first := rand.IntN(g.coldKeys)
 	count := 1 + rand.IntN(g.coldKeys)
@@ -123,19 +145,22 @@ func (g *generator) bulkTransaction() (actions []model.Action) {
 // action usually sets the key, and otherwise deletes it.
 func (g *generator) action(key string) model.Action {
 	a := model.Action{Kind: model.DeleteKey, Key: key}
-	if !run.OneIn(5) {
+	isDelete := run.OneIn(5)
+	if !isDelete {
 		a.Kind = model.SetKey
 		a.Value = g.value()
-		if run.OneIn(5) {
-			a.TTL = pick(1, 1, 2, oneDayTTL)
+		hasTTL := run.OneIn(5)
+		if hasTTL {
+			a.TTL = pick(oneSecondTTL, oneSecondTTL, twoSecondTTL, oneDayTTL)
 		}
 	}
 	// If an unconditional delete or TTL has an unknown outcome, the model must let the key vanish at any later time.
-	// Every other hot key is protected from such writes, so that the model notices if dbdb loses that key.
+	// So half of the hot keys are protected from such writes, and the model notices if dbdb loses one of those keys.
 	hotKeyNumber := slices.Index(hotKeys, key)
 	isProtected := hotKeyNumber >= 0 && hotKeyNumber%2 == 0
 	removesKey := a.Kind == model.DeleteKey || a.TTL != noTTL
-	if run.OneIn(4) || (isProtected && removesKey) {
+	isConditional := run.OneIn(4) || (isProtected && removesKey)
+	if isConditional {
 		a.Condition = g.condition(key)
 	}
 	return a
@@ -145,7 +170,8 @@ func (g *generator) action(key string) model.Action {
 func (g *generator) condition(key string) *uint64 {
 	const absent = 0
 	index := g.lastSeen[key]
-	if run.OneIn(6) {
+	isGuess := run.OneIn(6)
+	if isGuess {
 		index = pick(absent, index+1)
 	}
 	return &index
@@ -155,11 +181,12 @@ func (g *generator) condition(key string) *uint64 {
 
 // page returns the query for the first page of a scan.
 func (g *generator) page() model.Query {
-	const unlimited = 0
+	const unlimited, longPage = 0, 150 // A long page has most of manyKeys, but not all.
 	q := g.keyRange()
-	q.Limit = pick(unlimited, unlimited, 1, 2, 3, 150)
+	q.Limit = pick(unlimited, unlimited, 1, 2, 3, longPage)
 	q.KeysOnly = run.OneIn(4)
-	if run.OneIn(3) {
+	startsMidway := run.OneIn(3)
+	if startsMidway {
 		q.After = g.key()
 	}
 	return q
@@ -168,7 +195,8 @@ func (g *generator) page() model.Query {
 // keyRange returns a query for one key, or for a prefix of a key. The prefix is never shorter than appPrefix.
 func (g *generator) keyRange() model.Query {
 	key := []rune(g.key())
-	if run.OneIn(4) {
+	isExact := run.OneIn(4)
+	if isExact {
 		return model.Query{Prefix: string(key), Exact: true}
 	}
 	length := len(appPrefix) + rand.IntN(len(key)-len(appPrefix)+1)
@@ -179,7 +207,8 @@ func (g *generator) keyRange() model.Query {
 
 // key usually returns a hot key.
 func (g *generator) key() string {
-	if run.OneIn(5) {
+	isCold := run.OneIn(5)
+	if isCold {
 		return coldKey(rand.IntN(g.coldKeys))
 	}
 	return pick(hotKeys...)
@@ -199,14 +228,17 @@ func coldKey(number int) string { return fmt.Sprintf("%s%03d", coldPrefix, numbe
 
 // value returns a unique value, which may be large or hard to encode. Rarely, it returns the empty value.
 func (g *generator) value() string {
-	if run.OneIn(30) {
+	isEmpty := run.OneIn(30)
+	if isEmpty {
 		return ""
 	}
 	value := g.uniqueValue()
-	if run.OneIn(4) {
+	isAwkward := run.OneIn(4)
+	if isAwkward {
 		value += pick(awkwardSuffixes...)
 	}
-	if run.OneIn(25) {
+	isLong := run.OneIn(25)
+	if isLong {
 		size := rand.IntN(g.largestValue)
 		value = strings.Repeat(value, 1+size/len(value))
 	}

@@ -10,16 +10,17 @@ import (
 	"dbdb/kvstore"
 )
 
-// unmodeled lists the operations that the suite does not send on purpose, each with a reason. For example, the model
+// unmodeled lists the operations that the suite deliberately leaves out, each with a reason. For example, the model
 // recognizes a write by its unique value, so it could not follow an operation that increments a value.
 var unmodeled = map[kvstore.Op]string{}
 
 // The generator must draw every operation of the store, unless unmodeled excuses that operation.
 func TestEveryOperationIsModeled(t *testing.T) {
-	gen := generator{coldKeys: 20, largestValue: 100, transactions: true}
+	const writes = 10_000 // So many writes include even the rarest kind of action.
+	gen := generator{coldKeys: fewKeys, largestValue: smallValueSize, transactions: true}
 
 	isDrawn := map[string]bool{}
-	for range 10_000 {
+	for range writes {
 		for _, action := range gen.write() {
 			isDrawn[action.Kind] = true
 		}

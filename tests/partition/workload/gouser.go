@@ -19,9 +19,10 @@ import (
 	"dbdb/tests/verdict"
 )
 
-// A goUser is a user that calls the Go client.
+// A goUser is a user (see users.go) that calls the Go client.
 type goUser struct {
-	*run.Env
+	*run.Env // the run, which has the clock and takes the verdicts
+
 	client *client.Client
 	gen    *generator
 }
@@ -34,9 +35,9 @@ func (u goUser) get(key string) { u.read(key) }
 func (u goUser) read(key string) *model.Read {
 	var found model.Entry
 	op, err := u.call("Get", func(ctx context.Context) error {
-		e, err := u.client.Get(ctx, key)
-		found, err = entryOfGet(key, e, err)
-		return err
+		e, getErr := u.client.Get(ctx, key)
+		found, getErr = entryOfGet(key, e, getErr)
+		return getErr
 	})
 	if err != nil {
 		return nil
@@ -46,38 +47,54 @@ func (u goUser) read(key string) *model.Read {
 	return read
 }
 
-// scan calls Page if the query has a limit, and List otherwise. It drops the parts of the query that the method does not
-// support, so that the model judges the response by what was really requested.
+// scan calls List or Page, and returns the read that it has recorded. It returns nil if the call failed.
 func (u goUser) scan(q model.Query) *model.Read {
-	page := &model.Read{Guarantee: history.Linearizability}
-	var entries []client.Entry
-	var err error
 	if q.Limit == 0 {
-		page.Query = &model.Query{Prefix: q.Prefix}
-		page.Op, err = u.call("List "+q.Prefix, func(ctx context.Context) (err error) {
-			entries, err = u.client.List(ctx, q.Prefix)
-			return err
-		})
-	} else {
-		q.Exact = false
-		page.Query = &q
-		page.Stale = run.OneIn(8)
-		options := client.PageOptions{
-			Prefix: q.Prefix, After: q.After, Limit: q.Limit, KeysOnly: q.KeysOnly, Stale: page.Stale,
-		}
-		page.Op, err = u.call(fmt.Sprintf("Page %+v", options), func(ctx context.Context) (err error) {
-			entries, page.More, err = u.client.Page(ctx, options)
-			return err
-		})
+		return u.list(q.Prefix)
 	}
+	return u.page(q)
+}
+
+// list reads all keys that have a prefix. List has no other options.
+func (u goUser) list(prefix string) *model.Read {
+	var entries []client.Entry
+	op, err := u.call("List "+prefix, func(ctx context.Context) (listErr error) {
+		entries, listErr = u.client.List(ctx, prefix)
+		return listErr
+	})
 	if err != nil {
 		return nil
 	}
-	for _, e := range entries {
-		page.Add(entryOf(e))
+	read := &model.Read{Op: op, Guarantee: history.Linearizability, Query: &model.Query{Prefix: prefix}}
+	u.recordScan(read, entries)
+	return read
+}
+
+// page reads one page of keys. Some pages are stale reads, which a node serves without asking the leader.
+func (u goUser) page(q model.Query) *model.Read {
+	q.Exact = false // Page has no such option, and the model must judge what was really requested.
+	isStale := run.OneIn(8)
+	options := client.PageOptions{Prefix: q.Prefix, After: q.After, Limit: q.Limit, KeysOnly: q.KeysOnly, Stale: isStale}
+	var entries []client.Entry
+	var more bool
+	op, err := u.call(fmt.Sprintf("Page %+v", options), func(ctx context.Context) (pageErr error) {
+		entries, more, pageErr = u.client.Page(ctx, options)
+		return pageErr
+	})
+	if err != nil {
+		return nil
 	}
-	recordRead(u.Env, u.gen, page)
-	return page
+	read := &model.Read{Op: op, Guarantee: history.Linearizability, Query: &q, More: more, Stale: isStale}
+	u.recordScan(read, entries)
+	return read
+}
+
+// recordScan adds the entries to a read, and records the read.
+func (u goUser) recordScan(read *model.Read, entries []client.Entry) {
+	for _, e := range entries {
+		read.Add(entryOf(e))
+	}
+	recordRead(u.Env, u.gen, read)
 }
 
 // write sends the actions with Txn. While the faults last, it uses Update for half of the writes.
@@ -90,9 +107,9 @@ func (u goUser) write(actions []model.Action) history.Outcome {
 		ops = append(ops, clientOp(a))
 	}
 	var result client.Result
-	op, err := u.call("Txn", func(ctx context.Context) (err error) {
-		result, err = u.client.Txn(ctx, ops...)
-		return err
+	op, err := u.call("Txn", func(ctx context.Context) (txnErr error) {
+		result, txnErr = u.client.Txn(ctx, ops...)
+		return txnErr
 	})
 
 	w := model.Write{Op: op, Guarantee: history.ExactlyOnce, Actions: actions, Index: result.Index}
@@ -109,7 +126,8 @@ func (u goUser) write(actions []model.Action) history.Outcome {
 }
 
 // call runs fn, which calls one method of the client. It returns the call's times and outcome under the given
-// description, and fn's error. A fault may cause many errors, but never a 400, because all calls are valid.
+// description, and fn's error. It reports a violation if the error is a 400: all calls are valid, and no fault can
+// change that.
 func (u goUser) call(description string, fn func(context.Context) error) (op history.Op, err error) {
 	ctx, cancel := u.CallContext()
 	defer cancel()
@@ -133,7 +151,7 @@ func clientOp(a model.Action) (op client.Op) {
 	case model.DeleteKey:
 		op = client.Delete(a.Key)
 	case model.CheckKey:
-		op = client.Check(a.Key, 0) // A check always has a condition, which replaces the 0 below.
+		return client.Check(a.Key, *a.Condition) // A check always has a condition.
 	}
 	if a.Condition != nil {
 		op = op.If(*a.Condition)

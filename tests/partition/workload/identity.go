@@ -22,58 +22,64 @@ import (
 // replacedKey is the lock's key in both clusters.
 const replacedKey = "replaced"
 
-// replaceCluster runs once, at the start of the run, while indexes are still small.
-func replaceCluster(r *run.Env) {
+// replaceCluster checks the guarantee once. It does so at the start of the run, while the lease's token is still a
+// small index that the rival's cluster can reach quickly.
+func replaceCluster(env *run.Env) {
 	const (
 		leaseTTL = 5 * time.Second
 		maxToken = 100 // The rival needs up to one write for each index below the token.
 	)
 	link := &run.Link{NoHandicaps: true}
-	holder := r.NewClientAt(r.NodeAddr(0), link)
+	holder := env.NewClientAt(env.NodeAddr(firstNode), link)
 	defer holder.Close()
-	lease, err := holder.Lock(r.Ctx, replacedKey, client.LockOptions{TTL: leaseTTL, MaxWait: time.Second})
+	lease, err := holder.Lock(env.Ctx, replacedKey, client.LockOptions{TTL: leaseTTL, MaxWait: time.Second})
 	if err != nil || lease.Token() > maxToken {
-		return // A fault or a slow start leaves this seed without a check.
+		return // A fault has failed the call, or the log is already too long. This seed goes without the check.
 	}
-	rival, stopSuccessor := r.StartSuccessor()
+
+	// In a new cluster, the rival gets the same key with the same index.
+	rival, stopSuccessor := env.StartSuccessor()
 	defer stopSuccessor()
-	taken := writeUntilIndex(rival, lease.Token())
-	r.Think(100 * time.Millisecond)
+	rivalWrite := writeUntilIndex(rival, lease.Token())
+	env.Think(100 * time.Millisecond)
 
 	// The holder's open connections go silent, and its new connections reach the rival's cluster.
 	link.SendTo(rival.Addr)
 	link.DropWrites()
-	replaced := r.Event("nemesis", "another cluster replaces that of the lease with the token %d", lease.Token())
+	replaced := env.Event("nemesis", "another cluster replaces that of the lease with the token %d", lease.Token())
 
-	r.Sleep(leaseTTL)
+	// After a whole TTL, the holder tries to use its lease, and to release it.
+	env.Sleep(leaseTTL)
 	leaseLivesOn := lease.Context().Err() == nil
-	ctx, cancel := context.WithTimeout(r.Ctx, time.Second)
+	ctx, cancel := context.WithTimeout(env.Ctx, time.Second)
 	defer cancel()
 	_, checkErr := holder.Txn(ctx, lease.Check(), client.Set("guarded", ""))
 	_ = lease.Release() // The release may fail, because the lease's cluster is gone.
-	after := rival.Send(http.MethodGet, keyPath(replacedKey), "")
+	rivalRead := rival.Send(http.MethodGet, keyPath(replacedKey), "")
 
-	r.Checked(history.Identity, 1)
+	env.Checked(history.Identity, 1)
 	switch {
-	case r.Ctx.Err() != nil: // The run was aborted, which cuts the sleep and the calls short.
+	case env.Ctx.Err() != nil: // The run was aborted, which cuts the sleep and the calls short.
 	case leaseLivesOn:
 		summary := fmt.Sprintf("a lease outlived its cluster by its TTL of %v: it renews another holder's key", leaseTTL)
-		r.Violate(verdict.WrongResult, history.Identity, summary, taken, replaced)
+		env.Violate(verdict.WrongResult, history.Identity, summary, rivalWrite, replaced)
 	case checkErr == nil:
 		summary := "another holder's key passed a lease's check"
-		r.Violate(verdict.WrongResult, history.Identity, summary, taken, replaced)
-	case after.Status == http.StatusNotFound:
+		env.Violate(verdict.WrongResult, history.Identity, summary, rivalWrite, replaced)
+	case rivalRead.Status == http.StatusNotFound:
 		summary := "a release deleted another holder's key"
-		r.Violate(verdict.WrongResult, history.Identity, summary, taken, replaced, after.As("get → not found"))
+		gone := rivalRead.As("get → not found")
+		env.Violate(verdict.WrongResult, history.Identity, summary, rivalWrite, replaced, gone)
 	}
 }
 
-// writeUntilIndex has the rival overwrite the lock's key until the key's index reaches target. It returns the last write.
+// writeUntilIndex has the rival overwrite the lock's key until its index reaches target. It returns the last write.
 func writeUntilIndex(rival *run.HTTPClient, target uint64) history.Op {
+	const ttlParameter = "?ttl=600" // The key has a TTL like a lock's key, but outlasts the check.
 	var resp run.Response
 	var index uint64
 	for index < target && rival.Ctx.Err() == nil {
-		resp = rival.Send(http.MethodPut, keyPath(replacedKey)+"?ttl=600", "the rival")
+		resp = rival.Send(http.MethodPut, keyPath(replacedKey)+ttlParameter, "the rival")
 		index = resp.Number("Dbdb-Index") // This is 0 after a failure, so the loop tries again.
 	}
 	return resp.Op

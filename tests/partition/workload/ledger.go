@@ -3,8 +3,8 @@ package workload
 // This file checks the writes of a burst, with which package nemesis overloads the cluster. A rejected write must have
 // no effect, an acknowledged write must take effect exactly once, and a slow watch must still show every write.
 //
-// A burst has too many writes for package model. Instead, each write sets a key of its own. After the burst, one list of
-// those keys shows which writes took effect, and at which index.
+// A burst has too many writes for package model. Instead, each write sets a key of its own. After the burst, one list
+// of those keys shows which writes took effect, and at which index.
 
 import (
 	"context"
@@ -24,42 +24,44 @@ import (
 // A Ledger records the writes of one burst. Send each write with [Ledger.Write], or send it yourself between
 // [Ledger.NewKey] and [Ledger.Add]. These methods may be called concurrently. After the burst, call [Ledger.Audit].
 type Ledger struct {
-	*run.Env
+	*run.Env // the run, which has the clock and takes the verdicts
+
 	Prefix string // All keys of the burst begin with it.
 
 	client     *client.Client
 	auditBegun chan struct{} // Audit closes it.
 	stopWatch  func()
 
-	mu       sync.Mutex
-	keyCount int
+	mu       sync.Mutex             // protects the following fields
+	keyCount int                    // how many keys NewKey has returned
 	writes   map[string]ledgerWrite // by key
 	watched  map[string]uint64      // for each key, the index at which the ledger's watch showed it
 }
 
+// A ledgerWrite is a write that has returned.
 type ledgerWrite struct {
 	history.Op
 	index uint64 // 0 unless the write was acknowledged
 }
 
 // NewLedger returns an empty ledger, and starts a watch of its keys. The watch tries the given node first.
-func NewLedger(r *run.Env, node int) *Ledger {
+func NewLedger(env *run.Env, node int) *Ledger {
 	l := &Ledger{
-		Env:        r,
-		Prefix:     fmt.Sprintf("burst/%d/", r.Now().Milliseconds()),
-		client:     r.NewClient(node, &run.Link{NoHandicaps: true}),
+		Env:        env,
+		Prefix:     fmt.Sprintf("burst/%d/", env.Now().Milliseconds()),
+		client:     env.NewClient(node, &run.Link{NoHandicaps: true}),
 		writes:     map[string]ledgerWrite{},
 		watched:    map[string]uint64{},
 		auditBegun: make(chan struct{}),
 	}
-	ctx, cancel := context.WithCancel(r.Ctx)
+	ctx, cancel := context.WithCancel(env.Ctx)
 	l.stopWatch = cancel
 	go l.watchSlowly(ctx)
 	return l
 }
 
-// Write sets a new key, and records the result. A filler that is not empty makes the request large. All fillers go to
-// one shared key, so that the store stays small.
+// Write sets a new key, and records the result. To make the request large, pass a filler, which is a value that the
+// same request also stores. All fillers go to one shared key, so that the store stays small.
 func (l *Ledger) Write(c *run.HTTPClient, filler string) run.Response {
 	key := l.NewKey()
 	body := fmt.Sprintf(`{"op":"set","key":%q,"value":""}`, key)
@@ -90,10 +92,11 @@ func (l *Ledger) Add(key string, op history.Op, index uint64) {
 	l.writes[key] = ledgerWrite{op, index}
 }
 
-// Audit compares the writes with the store and with the watch, and then deletes their keys. The cluster must be healthy.
+// Audit compares the writes with the store and with the watch, and then deletes their keys. The cluster must be
+// healthy.
 func (l *Ledger) Audit() {
 	defer l.client.Close()
-	close(l.auditBegun)
+	close(l.auditBegun) // The watch may catch up from here on.
 	var entries []client.Entry
 	l.Await("the keys of a burst are listed", func() bool {
 		var err error
@@ -106,7 +109,7 @@ func (l *Ledger) Audit() {
 		storedIndexes[e.Key] = e.Index
 		deletions = append(deletions, client.Delete(e.Key))
 	}
-	if l.Ctx.Err() == nil {
+	if l.Ctx.Err() == nil { // In an aborted run, the list may have failed.
 		l.compareWrites(storedIndexes)
 		l.awaitWatch(storedIndexes)
 	}
@@ -116,8 +119,8 @@ func (l *Ledger) Audit() {
 	}
 }
 
-// compareWrites reports the first write whose response contradicts the store. A write with an unknown outcome may or may
-// not be in the store.
+// compareWrites reports the first write whose response contradicts the store. A write with an unknown outcome may or
+// may not be in the store.
 func (l *Ledger) compareWrites(storedIndexes map[string]uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -172,7 +175,7 @@ func (l *Ledger) watchSlowly(ctx context.Context) {
 		if err != nil {
 			continue // The client reconnects by itself.
 		}
-		l.recordBatch(batch)
+		l.checkAndRecordBatch(batch)
 		select {
 		case <-l.auditBegun:
 		case <-ctx.Done():
@@ -180,9 +183,9 @@ func (l *Ledger) watchSlowly(ctx context.Context) {
 	}
 }
 
-// recordBatch notes the keys that the watch shows. Every key but the filler's is written once, so only a reset, which
-// lists all keys anew, may show a key again.
-func (l *Ledger) recordBatch(batch client.Batch) {
+// checkAndRecordBatch notes the keys that the watch shows, and reports a key that it shows twice. Two repetitions are
+// allowed: a reset lists all keys anew, and the filler's key is written many times.
+func (l *Ledger) checkAndRecordBatch(batch client.Batch) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, e := range batch.Events {

@@ -22,6 +22,7 @@ import (
 )
 
 const (
+	lockKey        = "lock"
 	contenderCount = 3
 	// lockGrace is how long after its MaxWait a call of Lock may return.
 	lockGrace = 4 * time.Second
@@ -29,7 +30,8 @@ const (
 
 // A contender is one of the clients that compete for the lock.
 type contender struct {
-	*run.Env
+	*run.Env // the run, which has the clock and takes the verdicts
+
 	name   string
 	client *client.Client
 	link   *run.Link   // delays or cuts the connections of this client only
@@ -37,15 +39,16 @@ type contender struct {
 }
 
 // contendForLock runs the contenders until the faults end.
-func contendForLock(r *run.Env) {
+func contendForLock(env *run.Env) {
 	var latest lastHolder
 	testkit.Concurrently(contenderCount, func(k int) {
-		link := &run.Link{NoHandicaps: k == 0} // The first contender never gives up early, whatever the seed.
+		// A seed may handicap its clients, so that they give up early, for example. The first contender is exempt.
+		link := &run.Link{NoHandicaps: k == 0}
 		name := fmt.Sprint("contender ", k+1)
-		c := contender{Env: r, name: name, client: r.NewClient(k, link), link: link, latest: &latest}
-		for r.Running() {
+		c := contender{Env: env, name: name, client: env.NewClient(k, link), link: link, latest: &latest}
+		for env.Running() {
 			c.contend()
-			r.Think(20 * time.Millisecond)
+			env.Think(20 * time.Millisecond)
 		}
 	})
 }
@@ -64,10 +67,11 @@ func (c *contender) contend() {
 	called := c.Now()
 	var lease *client.Lease
 	var err error
-	if run.OneIn(5) {
-		lease, err = c.client.TryLock(ctx, "lock", options)
+	onlyTries := run.OneIn(5)
+	if onlyTries {
+		lease, err = c.client.TryLock(ctx, lockKey, options)
 	} else {
-		lease, err = c.client.Lock(ctx, "lock", options)
+		lease, err = c.client.Lock(ctx, lockKey, options)
 		c.checkWait(called, options.MaxWait, err)
 	}
 	if err != nil {
@@ -75,10 +79,11 @@ func (c *contender) contend() {
 	}
 	acquired := c.Event(c.name, "lock with a TTL of %v → token %d", options.TTL, lease.Token())
 	acquired.Call = called
-	c.latest.handOver(c.Env, lease, acquired)
+	c.latest.checkAndReplace(c.Env, lease, acquired)
 
 	c.hold(lease)
-	if run.OneIn(12) || (hasSlowLink && run.OneIn(2)) {
+	isCutOff := run.OneIn(12) || (hasSlowLink && run.OneIn(2)) // A slow link makes a cut much likelier.
+	if isCutOff {
 		c.cutOffUntilEnd(lease)
 	}
 	if errors.Is(context.Cause(lease.Context()), client.ErrLeaseExpired) {
@@ -95,15 +100,18 @@ func (c *contender) drawOptions() client.LockOptions {
 	if c.IsVirtual() && run.OneIn(2) { // In real time, a late timer could use up the margin of so short a lease.
 		ttl = time.Second
 	}
-	options := client.LockOptions{TTL: c.World.LeaseTTL(ttl), MaxWait: 3*time.Second + c.World.TimeForSteps(5)}
+	const extraSteps = 5 // A slow cluster gets extra time for so many round trips, each with an fsync.
+	maxWait := 3*time.Second + c.World.TimeForSteps(extraSteps)
+	options := client.LockOptions{TTL: c.World.LeaseTTL(ttl), MaxWait: maxWait}
 	if run.OneIn(2) {
 		options.Value = "the same for all" // A client must not mistake another holder's key for its own.
 	}
 	return options
 }
 
-// checkWait checks a call of Lock that has just returned err. Its duration counts only in virtual time, because a real
-// machine may stall.
+// checkWait checks two things about a call of Lock that has just returned err. The call must have returned in time,
+// which is judged only in virtual time, because a real machine may stall. And a canceled call must not return
+// ErrSibling, the cause of its context, because that error belongs to another call.
 func (c *contender) checkWait(called, maxWait time.Duration, err error) {
 	returned := c.Event(c.name, "lock with a MaxWait of %v → %v", maxWait, err)
 	returned.Call = called
@@ -119,7 +127,8 @@ func (c *contender) checkWait(called, maxWait time.Duration, err error) {
 // hold keeps the lock for a random time, or until the lease ends. Some holds are long enough to need renewals.
 func (c *contender) hold(lease *client.Lease) {
 	duration := rand.N(20 * time.Millisecond * time.Duration(c.World.PauseFactor))
-	if run.OneIn(6) {
+	isLong := run.OneIn(6)
+	if isLong {
 		duration = rand.N(3 * time.Second)
 	}
 	select {
@@ -144,8 +153,9 @@ type lastHolder struct {
 	hasReleased bool // The holder has given up whatever time remained on its lease.
 }
 
-// handOver checks a new lease against the previous lease, and then remembers the new lease.
-func (h *lastHolder) handOver(r *run.Env, lease *client.Lease, acquired history.Op) {
+// checkAndReplace checks a new lease against the previous lease, and then remembers the new lease. The previous lease
+// must have ended, must have a lower token, and must have been released or have no time remaining.
+func (h *lastHolder) checkAndReplace(env *run.Env, lease *client.Lease, acquired history.Op) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if lease.Context().Err() != nil {
@@ -162,15 +172,16 @@ func (h *lastHolder) handOver(r *run.Env, lease *client.Lease, acquired history.
 		problem = fmt.Sprintf("a lock passed on while its holder was promised another %v", h.lease.Remaining())
 	}
 	if problem != "" {
-		r.Violate(verdict.WrongResult, history.Locks, problem, h.acquired, acquired)
+		env.Violate(verdict.WrongResult, history.Locks, problem, h.acquired, acquired)
 	}
-	r.Checked(history.Locks, 1)
+	env.Checked(history.Locks, 1)
 	h.lease = lease
 	h.acquired = acquired
 	h.hasReleased = false
 }
 
-// noteRelease must precede a lease's Release, because another contender may get the lock before Release returns.
+// noteRelease records that a holder gives up its lease. Call it before Release, because another contender may get the
+// lock before Release returns.
 func (h *lastHolder) noteRelease(lease *client.Lease) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -17,16 +17,19 @@ import (
 const mebibyte = 1 << 20
 
 // overflowInSomeSeeds runs after the faults, because so much data would block a slow link. The data is also slow to
-// simulate, so one seed in 32 overflows the change buffer, and one seed in 8 overflows a page.
-func overflowInSomeSeeds(r *run.Env, writer user, gen *generator) {
-	if !r.World.TakesHeavyLoad() {
+// simulate, so only a few seeds write it.
+func overflowInSomeSeeds(env *run.Env, writer user, gen *generator) {
+	if !env.World.TakesHeavyLoad() {
 		return
 	}
-	if r.Seed%32 == 30 {
-		c := r.NewHTTPClient(history.Watches, "late watcher", 0, run.NodeTimeout)
+	// One seed in 32 overflows the change buffer, and one in 8 a page. No seed does both.
+	overflowsChangeBuffer := env.Seed%32 == 30
+	overflowsPage := env.Seed%8 == 1
+	if overflowsChangeBuffer {
+		c := env.NewHTTPClient(history.Watches, "late watcher", firstNode, run.NodeTimeout)
 		overflowChangeBuffer(c, writer, gen)
 	}
-	if r.Seed%8 == 1 {
+	if overflowsPage {
 		overflowPage(writer, gen)
 	}
 }
@@ -37,6 +40,8 @@ func overflowChangeBuffer(c *run.HTTPClient, writer user, gen *generator) {
 	const (
 		watchCount      = 5
 		changeBufferMiB = 16
+		// Each filler takes a mebibyte of the buffer. The extra fillers push the first watches' changes out of it.
+		fillerWrites = changeBufferMiB + 2
 	)
 	filler := strings.Repeat("x", mebibyte)
 	changeWatchedKey := func() {
@@ -44,34 +49,39 @@ func overflowChangeBuffer(c *run.HTTPClient, writer user, gen *generator) {
 	}
 
 	var watches []*watch
-	for k := range changeBufferMiB + 2 {
+	for k := range fillerWrites {
 		if k < watchCount {
-			w := &watch{
-				HTTPClient:   c,
-				watchOptions: watchOptions{moves: true}, // Each of its streams then ends after a second.
-				query:        model.Query{Prefix: appPrefix},
-				since:        resetToken,
-			}
-			w.stream(c.Ctx, scanPath(w.query)) // The scan gives the watch its resume token.
-			watches = append(watches, w)
+			watches = append(watches, beginWithScan(c))
 			changeWatchedKey()
 		}
 		// The condition of this write fails, so the store does not grow. The write fills the change buffer anyway.
-		c.SendWith(http.Header{"If-Match": {etag(1)}}, http.MethodPut, keyPath("filler"), filler)
+		c.SendWith(failingCondition(), http.MethodPut, keyPath("filler"), filler)
 	}
 	changeWatchedKey() // A node trims its change buffer only when a key changes.
 
 	testkit.Concurrently(len(watches), func(k int) {
 		w := watches[k]
-		w.stream(c.Ctx, watchPath(w.query)+sinceParameter+w.since)
+		w.stream(c.Ctx, watchPath(w.query)+sinceParameter+w.resumeToken)
 		w.goroutines.Wait()
 		c.Recorded.AddView(w.batches...)
 	})
 }
 
+// beginWithScan returns a watch that has only scanned the keys. The scan gives it a resume token.
+func beginWithScan(c *run.HTTPClient) *watch {
+	w := &watch{
+		HTTPClient:  c,
+		habits:      watchHabits{changesNodes: true}, // This habit ends each stream after a second.
+		query:       model.Query{Prefix: appPrefix},
+		resumeToken: resetToken,
+	}
+	w.stream(c.Ctx, scanPath(w.query))
+	return w
+}
+
 // overflowPage stores two values that together exceed a page, and scans them.
 func overflowPage(u user, gen *generator) {
-	valueSizes := []int{mebibyte, 100}
+	valueSizes := []int{mebibyte, smallValueSize}
 	for k, size := range valueSizes {
 		value := gen.uniqueValue()
 		value += strings.Repeat("x", size-len(value))

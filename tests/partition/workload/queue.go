@@ -30,9 +30,9 @@ const (
 )
 
 // queueWaiters plays round after round, each with a new lock and at the next node.
-func queueWaiters(r *run.Env) {
-	c := r.NewHTTPClient(history.Fairness, "waiters", 0, time.Second)
-	for round := 0; r.Running(); round++ {
+func queueWaiters(env *run.Env) {
+	c := env.NewHTTPClient(history.Fairness, "waiters", firstNode, time.Second)
+	for round := 0; env.Running(); round++ {
 		c.NextNode()
 		key := fmt.Sprint("queue/", round)
 
@@ -74,7 +74,8 @@ func awaitSecondTurn(c *run.HTTPClient, key string) (unfair *unfairness, isConcl
 		pollsBegan := c.Now()
 		for _, waiter := range waiters {
 			resp := c.Send(http.MethodPost, "/v1/queue?key="+key+"&waiter="+waiter, "")
-			if resp.Outcome != history.Succeeded || c.Now()-previousPollsBegan > maxPollGap {
+			isLate := c.Now()-previousPollsBegan > maxPollGap // This waiter's previous poll was sent no earlier.
+			if resp.Outcome != history.Succeeded || isLate {
 				return nil, false
 			}
 			poll := resp.As("the %s waiter polls → %s", waiter, strings.TrimSpace(resp.Body))
@@ -85,7 +86,7 @@ func awaitSecondTurn(c *run.HTTPClient, key string) (unfair *unfairness, isConcl
 			case hasTurn && waiter == "third":
 				summary := "a waiter got its turn before an earlier one"
 				return &unfairness{verdict.WrongResult, summary, append(joins, poll)}, true
-			case hasTurn && c.Overdue(begin, turnBound):
+			case hasTurn && c.Overdue(begin, turnBound): // The first waiter still has the turn.
 				summary := fmt.Sprintf("an unused turn lasted for %v", turnBound)
 				return &unfairness{verdict.NoProgress, summary, append(joins, poll)}, true
 			case len(joins) < len(waiters):

@@ -2,8 +2,10 @@ package workload
 
 // This file sends a user's gets, scans and writes as plain HTTP requests, and records the results for package model.
 //
-// The API has several forms for most requests, and the user picks among them at random. Its responses also tell the run
-// when each node is available: Chart adds a response to the report, and RecordRead and RecordWrite pass it to the checkers of
+// The API has several forms for most requests, and the user picks among them at random.
+//
+// The responses also show when each node is available. So besides recording a result for the model, the user passes
+// each response to its HTTPClient: Chart draws it in the report, and RecordRead and RecordWrite feed the checkers of
 // progress and status.
 
 import (
@@ -24,9 +26,10 @@ import (
 // ServedEmptyStore is the summary of the violation in which a node serves a stale read before it has loaded its store.
 const ServedEmptyStore = "a restarted node served a stale read from its empty store, instead of responding with 503"
 
-// A rawUser is a user that speaks HTTP to one node, and never retries.
+// A rawUser is a user (see users.go) that speaks HTTP to one node, and never retries.
 type rawUser struct {
-	*run.HTTPClient
+	*run.HTTPClient // sends the requests, and has the run's clock and verdicts
+
 	gen *generator
 }
 
@@ -43,6 +46,7 @@ type getRequest struct {
 	header http.Header
 }
 
+// get reads a key, and records the read. If the key has a TTL, get then renews the key half of the time.
 func (u rawUser) get(key string) {
 	req := u.drawGetRequest(key)
 	resp := u.SendWith(req.header, http.MethodGet, req.path, "")
@@ -87,7 +91,8 @@ func (u rawUser) drawGetRequest(key string) getRequest {
 	if req.isStale {
 		params.Set("consistency", "stale")
 	}
-	if run.OneIn(4) {
+	isConditional := run.OneIn(4)
+	if isConditional {
 		// An index with one digit more or less exposes a node that compares only the beginnings of ETags.
 		index := u.gen.lastSeen[key]
 		req.cachedIndex = pick(index, index*10, index/10)
@@ -108,6 +113,7 @@ func (u rawUser) parseGetResponse(req getRequest, resp run.Response) (entry mode
 		Index: resp.Number("ETag"),
 		TTL:   int(resp.Number("Dbdb-Ttl")),
 	}
+	// A node that has applied nothing and knows no leader may lack keys that it had before a restart.
 	nodeHasJustStarted := resp.Header.Get("Dbdb-Applied") == "0" && resp.Leadership() == ""
 	switch {
 	case req.isStale && nodeHasJustStarted:
@@ -119,7 +125,7 @@ func (u rawUser) parseGetResponse(req getRequest, resp run.Response) (entry mode
 	case req.isJSON && resp.Status == http.StatusNotAcceptable: // JSON cannot hold a value that is not UTF-8.
 		entry.Value = model.BinaryValue
 	case resp.Status == http.StatusNotFound || resp.Header.Get("Dbdb-Found") != "true":
-		entry = model.Entry{Key: req.key}
+		entry = model.Entry{Key: req.key} // The key does not exist.
 	case req.cachedIndex != 0 && entry.Index == req.cachedIndex:
 		summary := "a read got no 304, although its If-None-Match matches"
 		u.Violate(verdict.WrongResult, history.Linearizability, summary, resp.Op)
@@ -142,6 +148,7 @@ func (u rawUser) renew(key string) {
 	tolerant.Send(http.MethodPost, keyPath(key)+"?renew=true", "")
 }
 
+// scan reads one page, and returns the read that it has recorded. It returns nil if it got no whole page.
 func (u rawUser) scan(q model.Query) *model.Read {
 	path := scanPath(q)
 	isStale := u.Running() && run.OneIn(8) // The final scans, after the faults, must be linearizable.
@@ -169,13 +176,17 @@ func (u rawUser) scan(q model.Query) *model.Read {
 
 // --- Writes ---
 
+// write sends the actions, and records the result. A transaction or a check needs POST /apply. Half of the other writes
+// go there too, and the rest use PUT or DELETE.
 func (u rawUser) write(actions []model.Action) history.Outcome {
 	w := model.Write{Guarantee: history.Linearizability, Actions: actions}
 	first := actions[0]
 	header := http.Header{}
 	// Some writes share an idempotency key. Their values differ, so the cluster must not take them for retries.
 	hasUniqueValue := first.Value != ""
-	if hasUniqueValue && u.World.Runs(history.ExactlyOnce) && run.OneIn(8) {
+	checksRetries := u.World.Runs(history.ExactlyOnce)
+	sharesKey := hasUniqueValue && checksRetries && run.OneIn(8)
+	if sharesKey {
 		header = http.Header{run.IdempotencyHeader: {"reused"}}
 	}
 
@@ -192,6 +203,7 @@ func (u rawUser) write(actions []model.Action) history.Outcome {
 	u.Chart(resp)
 	u.RecordWrite(resp)
 
+	// The evidence of a violation shows the request's headers.
 	w.Op = resp.Op
 	for _, name := range slices.Sorted(maps.Keys(header)) {
 		w.Text += fmt.Sprintf(" with %s %s", name, header[name][0])
@@ -201,6 +213,7 @@ func (u rawUser) write(actions []model.Action) history.Outcome {
 }
 
 // putOrDelete sends one action as a PUT or a DELETE of its key's path. It adds the action's condition to header.
+// The ETag in the response to a PUT must be the write's log index.
 func (u rawUser) putOrDelete(header http.Header, a model.Action) run.Response {
 	if a.Condition != nil {
 		if *a.Condition == 0 {
@@ -227,6 +240,7 @@ func (u rawUser) putOrDelete(header http.Header, a model.Action) run.Response {
 func (u rawUser) recordResponse(w model.Write, resp run.Response) {
 	switch {
 	case resp.Status == http.StatusPreconditionFailed:
+		// The error names a key and its index in the same fields as a line of a scan.
 		var problem jsonLine
 		_ = json.Unmarshal([]byte(resp.Body), &problem) // Malformed JSON yields no key, which recordConflict rejects.
 		recordConflict(u.Env, u.gen, w, model.IndexOnly(problem.Key, problem.Index))

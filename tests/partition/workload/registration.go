@@ -25,15 +25,15 @@ import (
 const instanceAddr = "10.0.0.7:80"
 
 // registerInstances runs one instance that lives as long as the faults last, and a series of short-lived instances.
-func registerInstances(r *run.Env) {
+func registerInstances(env *run.Env) {
 	var wg sync.WaitGroup
-	wg.Go(func() { checkLiveInstance(r) })
+	wg.Go(func() { checkLiveInstance(env) })
 	wg.Go(func() {
-		inspector := r.NewHTTPClient(history.Registrations, "inspector", 0, time.Second)
-		for n := 0; r.Running(); n++ {
+		inspector := env.NewHTTPClient(history.Registrations, "inspector", firstNode, time.Second)
+		for n := 0; env.Running(); n++ {
 			inspector.NextNode()
 			checkShortLivedInstance(inspector, fmt.Sprint("instance/", n))
-			r.Think(200 * time.Millisecond)
+			env.Think(200 * time.Millisecond)
 		}
 	})
 	wg.Wait()
@@ -44,13 +44,14 @@ func registerInstances(r *run.Env) {
 //
 // No fault excuses an expiry. A key expires only under a leader that keeps its quorum for longer than the TTL. The
 // instance can reach all nodes, so it can then also reach that leader.
-func checkLiveInstance(r *run.Env) {
+func checkLiveInstance(env *run.Env) {
 	const key = "instance/live"
-	inst, isRegistered := startInstance(r, 0, key, r.World.LeaseTTL(10*time.Second))
+	ttl := env.World.LeaseTTL(10 * time.Second) // A slow cluster gets a longer TTL.
+	inst, isRegistered := startInstance(env, firstNode, key, ttl)
 	defer inst.stop()
-	observer := r.NewHTTPClient(history.Registrations, "observer", 0, time.Second)
-	var first run.Response
-	for isRegistered && r.Running() {
+	observer := env.NewHTTPClient(history.Registrations, "observer", firstNode, time.Second)
+	var first run.Response // the first successful read, with which all later reads must agree
+	for isRegistered && env.Running() {
 		observer.NextNode()
 		resp := observer.Send(http.MethodGet, "/v1/kv/"+key, "")
 		if resp.Outcome == history.Succeeded {
@@ -58,12 +59,12 @@ func checkLiveInstance(r *run.Env) {
 			if first.Status == noResponse {
 				first = resp
 			}
-			r.Checked(history.Registrations, 1)
+			env.Checked(history.Registrations, 1)
 			if resp.Status == http.StatusNotFound || etagOf(resp) != etagOf(first) {
-				r.Violate(verdict.NoProgress, history.Registrations, "a live instance lost its key", first.Op, resp.Op)
+				env.Violate(verdict.NoProgress, history.Registrations, "a live instance lost its key", first.Op, resp.Op)
 			}
 		}
-		r.Sleep(500 * time.Millisecond)
+		env.Sleep(500 * time.Millisecond)
 	}
 }
 
@@ -81,16 +82,17 @@ func checkShortLivedInstance(inspector *run.HTTPClient, key string) {
 	}
 }
 
-// checkDeath closes an instance's client, so that the instance can neither renew nor delete its key. The key must expire.
+// checkDeath closes an instance's client, so that the instance can neither renew nor delete its key. The key must
+// expire.
 func checkDeath(inspector *run.HTTPClient, inst instance, key string) {
 	inst.client.Close()
-	// The instance's last renewal may still be in flight.
-	orphan := expiringKey{HTTPClient: inspector, name: key, mayStillBeExtended: true}
+	// ttl.go checks the expiry. The instance's last renewal may still be in flight.
+	orphan := expiringKey{client: inspector, name: key, mayStillBeExtended: true}
 	orphan.awaitExpiry()
 }
 
 // checkTakeover overwrites an instance's key as another owner, and then stops the instance. The key must remain as the
-// new owner wrote it. The new value equals the instance's value, so the instance must tell them apart by their indexes.
+// new owner wrote it. The new value equals the instance's value, so only the key's index shows the takeover.
 func checkTakeover(newOwner *run.HTTPClient, inst instance, key string) {
 	const newTTL = time.Minute
 	path := "/v1/kv/" + key
@@ -99,6 +101,7 @@ func checkTakeover(newOwner *run.HTTPClient, inst instance, key string) {
 	inst.stop()
 	after := newOwner.Send(http.MethodGet, path, "")
 
+	// The check needs both responses, and a key whose own TTL cannot have run out between them.
 	mayHaveExpired := after.Return-taken.Call > newTTL
 	if taken.Outcome != history.Succeeded || after.Outcome != history.Succeeded || mayHaveExpired {
 		return
@@ -124,8 +127,8 @@ type instance struct {
 
 // startInstance calls Register on a new client, which tries the given node first. It waits for the first result of the
 // registration, and reports whether that was a success. The caller must stop the instance in either case.
-func startInstance(r *run.Env, node int, key string, ttl time.Duration) (inst instance, isRegistered bool) {
-	ctx, cancel := context.WithCancel(r.Ctx)
+func startInstance(env *run.Env, node int, key string, ttl time.Duration) (inst instance, isRegistered bool) {
+	ctx, cancel := context.WithCancel(env.Ctx)
 	firstResult := make(chan error, 1)
 	returned := make(chan struct{})
 	onChange := func(err error) {
@@ -134,7 +137,7 @@ func startInstance(r *run.Env, node int, key string, ttl time.Duration) (inst in
 		default: // Nobody reads the later results, and they must not block Register.
 		}
 	}
-	c := r.NewClient(node, &run.Link{NoHandicaps: true})
+	c := env.NewClient(node, &run.Link{NoHandicaps: true})
 	go func() {
 		defer close(returned)
 		// An error is no violation, because the storage quota may reject the key.

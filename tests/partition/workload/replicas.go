@@ -18,25 +18,27 @@ import (
 )
 
 // compareReplicas waits until the users have stopped writing, and then compares each other node with the first node.
-func compareReplicas(r *run.Env) {
-	c := r.NewHTTPClient(history.Replicas, "inspector", 0, run.NodeTimeout)
+func compareReplicas(env *run.Env) {
+	c := env.NewHTTPClient(history.Replicas, "inspector", firstNode, run.NodeTimeout)
 	// This key outlasts the run, so the comparison notices if a snapshot loses TTLs.
 	lastingPath := fmt.Sprint(keyPath(run.LastingKey), "?ttl=", oneDayTTL)
 	c.Send(http.MethodPut, lastingPath, "so that every snapshot has a TTL")
 
-	for r.Ctx.Err() == nil && !r.Recorded.IsComplete.Load() {
-		r.Sleep(100 * time.Millisecond)
+	// The history is complete once the users of users.go have made their last writes.
+	for env.Ctx.Err() == nil && !env.Recorded.IsComplete.Load() {
+		env.Sleep(100 * time.Millisecond)
 	}
-	for node := 1; node < r.Size; node++ {
-		r.Await("two nodes are scanned at the same index", func() bool { return compareWithFirst(c, node) })
+	for node := firstNode + 1; node < env.Size; node++ {
+		env.Await("two nodes are scanned at the same index", func() bool { return compareWithFirst(c, node) })
 	}
 }
 
 // compareWithFirst requires a node to have the same state as the first node. It returns false if it could not compare
 // them, because a scan failed or the log grew between the scans.
 func compareWithFirst(c *run.HTTPClient, node int) (hasCompared bool) {
-	first := scanNode(c, 0)
+	first := scanNode(c, firstNode)
 	other := scanNode(c, node)
+	// If only the other scan has failed, it has no marker, so the markers differ too.
 	if first.Outcome != history.Succeeded || first.marker != other.marker {
 		return false
 	}
@@ -56,6 +58,7 @@ type nodeScan struct {
 	marker   string   // This last line has the log index of the scanned state.
 }
 
+// scanNode points c at a node, and scans all keys there.
 func scanNode(c *run.HTTPClient, node int) nodeScan {
 	c.Node = node
 	resp := c.Send(http.MethodGet, "/v1/kv", "")

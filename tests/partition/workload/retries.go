@@ -23,15 +23,15 @@ import (
 type keyedWrite struct {
 	header   http.Header // has the idempotency key and the position
 	body     string
-	isForged bool // The cluster cannot have issued the position, so it must reject the write.
-	first    run.Response
+	isForged bool         // The cluster cannot have issued the position, so it must reject the write.
+	first    run.Response // Its Status is noResponse until a copy gets a result.
 }
 
 // sendLateCopies sends new writes and copies of earlier writes in equal shares, each to the next node.
-func sendLateCopies(r *run.Env) {
-	c := r.NewHTTPClient(history.ExactlyOnce, "repeater", 0, time.Second)
+func sendLateCopies(env *run.Env) {
+	c := env.NewHTTPClient(history.ExactlyOnce, "repeater", firstNode, time.Second)
 	var writes []*keyedWrite
-	for r.Running() {
+	for env.Running() {
 		c.NextNode()
 		if len(writes) > 0 && run.OneIn(2) {
 			pickRecent(writes).sendAndCheck(c)
@@ -44,25 +44,26 @@ func sendLateCopies(r *run.Env) {
 				w.sendAndCheck(c)
 			}
 		}
-		r.Think(10 * time.Millisecond)
+		env.Think(10 * time.Millisecond)
 	}
 }
 
 // pickRecent returns one of the last 128 writes. The newer a write is, the likelier it is picked.
 func pickRecent(writes []*keyedWrite) *keyedWrite {
-	window := 1 << rand.IntN(8)
-	age := rand.IntN(min(len(writes), window))
+	candidates := pick(1, 2, 4, 8, 16, 32, 64, 128) // how many of the newest writes may be picked
+	age := rand.IntN(min(len(writes), candidates))
 	return writes[len(writes)-1-age]
 }
 
-// newKeyedWrite draws a write for which a second execution would show. One write in 20 gets a forged position.
+// newKeyedWrite draws a write for which a second execution would show. A few writes get a forged position.
 func newKeyedWrite(number int, position string) *keyedWrite {
 	const (
 		// The create fails while the key exists. A second execution after the delete would succeed.
 		createContended = `{"op":"set","key":"keyed/contended","value":"","if":0}`
 		deleteContended = `{"op":"del","key":"keyed/contended"}`
 		// With so many keys, each is rarely overwritten. Its index then exposes a node that applied a copy.
-		quietKeys = 60
+		quietKeys  = 60
+		forgeOneIn = 20
 	)
 	setQuiet := fmt.Sprintf(`{"op":"set","key":"keyed/%d","value":""}`, number%quietKeys)
 	w := &keyedWrite{body: pick(createContended, deleteContended, setQuiet, setQuiet)}
@@ -72,7 +73,7 @@ func newKeyedWrite(number int, position string) *keyedWrite {
 		"00000000-" + index,                // from another cluster
 		clusterID + "-" + index + "000000", // from the future
 	}
-	draw := rand.IntN(20 * len(forgeries))
+	draw := rand.IntN(forgeOneIn * len(forgeries)) // This decides both whether to forge, and how.
 	if draw < len(forgeries) {
 		position = forgeries[draw]
 		w.isForged = true
@@ -82,12 +83,13 @@ func newKeyedWrite(number int, position string) *keyedWrite {
 	return w
 }
 
-// sendAndCheck sends one more copy of the write. If the copy gets a result, that must be the first result.
+// sendAndCheck sends one more copy of the write. It keeps the first result, and requires every later result to be
+// the same. A forged write must get no result at all.
 func (w *keyedWrite) sendAndCheck(c *run.HTTPClient) {
 	resp := c.SendWith(w.header, http.MethodPost, "/apply", w.body)
 	if resp.Outcome != history.Succeeded {
-		// A fault may fail any copy, and the cluster may reject an old position. A response that reports a failed
-		// condition does not come here, because it is a result like any other.
+		// A fault may fail any copy, and the cluster may reject an old position. A failed condition, in contrast, is a
+		// result like any other, so its Outcome is Succeeded.
 		return
 	}
 	index := resp.Header.Get("Dbdb-Index")

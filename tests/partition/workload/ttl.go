@@ -20,7 +20,8 @@ import (
 
 const (
 	shortTTL = time.Second
-	// earliestExpiry is the TTL on a client's clock that is slow by almost the 25% that dbdb tolerates.
+	// A client whose clock is up to 25% slow must still get its whole TTL, so dbdb keeps a key for longer than the TTL.
+	// earliestExpiry is a little less than that time.
 	earliestExpiry = shortTTL * 120 / 100
 	// usualExpiry is when the leader proposes the deletion.
 	usualExpiry = shortTTL * 125 / 100
@@ -29,13 +30,13 @@ const (
 )
 
 // expireKeys runs several clients, each of which follows one key after another from its creation to its expiry.
-func expireKeys(r *run.Env) {
+func expireKeys(env *run.Env) {
 	const clients, maxExtensions = 3, 3
 	testkit.Concurrently(clients, func(number int) {
-		c := r.NewHTTPClient(history.TTLs, fmt.Sprint("TTL client ", number+1), number%r.Size, time.Second)
-		for round := 0; r.Running(); round++ {
+		c := env.NewHTTPClient(history.TTLs, fmt.Sprint("TTL client ", number+1), number%env.Size, time.Second)
+		for round := 0; env.Running(); round++ {
 			key := expiringKey{
-				HTTPClient:     c,
+				client:         c,
 				name:           fmt.Sprintf("ttl/%d.%d", number, round),
 				extensionsLeft: rand.IntN(maxExtensions + 1),
 			}
@@ -45,15 +46,15 @@ func expireKeys(r *run.Env) {
 				key.awaitExpiry()
 			}
 			c.NextNode()
-			r.AwaitSilenceEnd() // Package nemesis sometimes stops all writes for a while.
+			env.AwaitSilenceEnd() // Package nemesis sometimes stops all writes for a while.
 		}
 	})
 }
 
 // expiringKey is what a client knows about one key with the TTL shortTTL.
 type expiringKey struct {
-	*run.HTTPClient
-	name string
+	client *run.HTTPClient // sends the requests, and has the run's clock and verdicts
+	name   string
 
 	lastExtension      history.Op // the last acknowledged set or renewal
 	extensionsLeft     int
@@ -66,112 +67,119 @@ type expiringKey struct {
 }
 
 // awaitExpiry makes the planned extensions, and polls the key until it is gone.
-func (k *expiringKey) awaitExpiry() {
+func (key *expiringKey) awaitExpiry() {
 	const pollInterval = 150 * time.Millisecond
-	for k.Ctx.Err() == nil {
+	for key.client.Ctx.Err() == nil {
 		var resp run.Response
-		isExtensionDue := k.extensionsLeft > 0 && k.nextExtensionAt-k.Now() < pollInterval
+		isExtensionDue := key.extensionsLeft > 0 && key.nextExtensionAt-key.client.Now() < pollInterval
 		if isExtensionDue {
-			k.Sleep(k.nextExtensionAt - k.Now())
-			resp = k.extend()
+			key.client.Sleep(key.nextExtensionAt - key.client.Now())
+			resp = key.extend()
 		} else {
-			k.Sleep(pollInterval)
-			resp = k.poll()
+			key.client.Sleep(pollInterval)
+			resp = key.poll()
 		}
 		if resp.Status == http.StatusNotFound {
-			k.checkNotEarly(resp)
+			key.checkNotEarly(resp)
 			return
 		}
 		if resp.Outcome != history.Succeeded {
-			k.NextNode()
+			key.client.NextNode()
 		}
 	}
 }
 
 // checkNotEarly checks the first response that says that the key is gone.
-func (k *expiringKey) checkNotEarly(notFound run.Response) {
-	k.Checked(k.Guarantee, 1)
-	if notFound.Return < k.lastExtension.Call+earliestExpiry {
+func (key *expiringKey) checkNotEarly(notFound run.Response) {
+	key.client.Checked(key.client.Guarantee, 1)
+	if notFound.Return < key.lastExtension.Call+earliestExpiry {
 		summary := fmt.Sprintf("a key expired before its TTL of %v had passed on a slow clock", shortTTL)
 		gone := notFound.As("%s → not found", notFound.Text)
-		k.Violate(verdict.WrongResult, k.Guarantee, summary, k.lastExtension, gone)
+		key.client.Violate(verdict.WrongResult, key.client.Guarantee, summary, key.lastExtension, gone)
 	}
 }
 
-// poll reads the key, and reports a violation if the key should have expired.
-func (k *expiringKey) poll() run.Response {
-	if run.OneIn(3) {
+// poll reads the key, updates firstSighting, and reports a violation if the key should have expired. It sometimes first
+// sends a renewal that must fail.
+func (key *expiringKey) poll() run.Response {
+	sendsFailingRenewal := run.OneIn(3)
+	if sendsFailingRenewal {
 		// This renewal expects a wrong index, like that of a lock's former holder. It must not extend the key's life.
-		k.renew(http.Header{"If-Match": {etag(1)}})
+		key.renew(failingCondition())
 	}
-	mustBeGone := k.deletionMustBeCommitted() // This must be known before the read begins.
-	resp := k.Send(http.MethodGet, "/v1/kv/"+k.name, "")
+	mustBeGone := key.deletionMustBeCommitted() // This must be known before the read begins.
+	resp := key.client.Send(http.MethodGet, "/v1/kv/"+key.name, "")
 	// With hung disks, a leader may serve reads although it cannot commit the deletion.
-	canCommitSince := max(k.firstSighting.Return, k.HealthySince())
+	canCommitSince := max(key.firstSighting.Return, key.client.HealthySince())
+	expiryBound := latestExpiry + key.client.World.ProgressBound()
 	switch {
-	case resp.Status != http.StatusOK || resp.Leadership() == "":
-		k.firstSighting = run.Response{}
-	case resp.Leadership() != k.firstSighting.Leadership():
-		k.firstSighting = resp
-	case mustBeGone || k.Overdue(canCommitSince, latestExpiry+k.World.ProgressBound()):
+	case resp.Status != http.StatusOK || resp.Leadership() == "": // The series of reads is broken.
+		key.firstSighting = run.Response{}
+	case resp.Leadership() != key.firstSighting.Leadership(): // A new series begins.
+		key.firstSighting = resp
+	case mustBeGone || key.client.Overdue(canCommitSince, expiryBound):
 		summary := fmt.Sprintf("a key with a TTL of %v did not expire in time under one leader", shortTTL)
-		k.Violate(verdict.NoProgress, k.Guarantee, summary, k.lastExtension, resp.As("get %s → found", k.name))
+		found := resp.As("get %s → found", key.name)
+		key.client.Violate(verdict.NoProgress, key.client.Guarantee, summary, key.lastExtension, found)
 	}
 	return resp
 }
 
 // deletionMustBeCommitted reports whether the leader of firstSighting must have deleted the key, if it still leads.
 //
-// In virtual time, timers are never late, so the leader has proposed the deletion by latestExpiry. If a write that began
-// after that time is committed, then so is the deletion. A burst of requests excuses a delay, because the leader limits
-// the deletions in flight, and its full queues may reject a deletion.
-func (k *expiringKey) deletionMustBeCommitted() bool {
-	seenAt := k.firstSighting.Return
-	leaderIsPunctual := k.IsVirtual() && !k.HadBurstSince(seenAt)
-	return leaderIsPunctual && !k.mayStillBeExtended && k.CommittedSince(seenAt+latestExpiry)
+// In virtual time, timers are never late, so the leader has proposed the deletion by latestExpiry. If a write that
+// began after that time is committed, then so is the deletion. A burst of requests excuses a delay, because the leader
+// limits the deletions in flight, and its full queues may reject a deletion. An extension with an unknown outcome also
+// excuses a delay, because it may have restarted the TTL.
+func (key *expiringKey) deletionMustBeCommitted() bool {
+	seenAt := key.firstSighting.Return
+	leaderIsPunctual := key.client.IsVirtual() && !key.client.HadBurstSince(seenAt)
+	return leaderIsPunctual && !key.mayStillBeExtended && key.client.CommittedSince(seenAt+latestExpiry)
 }
 
 // extend restarts the key's TTL, with a set or a renewal.
-func (k *expiringKey) extend() (resp run.Response) {
-	k.extensionsLeft--
-	if run.OneIn(3) {
-		resp = k.set()
+func (key *expiringKey) extend() (resp run.Response) {
+	key.extensionsLeft--
+	usesSet := run.OneIn(3)
+	if usesSet {
+		resp = key.set()
 	} else {
-		resp = k.renew(nil)
+		resp = key.renew(nil) // This renewal has no condition.
 	}
 	if resp.Status != http.StatusNotFound {
-		k.noteExtension(resp)
+		key.noteExtension(resp)
 	}
 	return resp
 }
 
 // noteExtension records the response to a set or a renewal. After a success, it plans the next extension.
-func (k *expiringKey) noteExtension(resp run.Response) {
-	k.firstSighting = run.Response{}
+func (key *expiringKey) noteExtension(resp run.Response) {
+	key.firstSighting = run.Response{}
 	if resp.Outcome == history.Unknown {
-		k.mayStillBeExtended = true
+		key.mayStillBeExtended = true
 	}
 	if resp.Outcome != history.Succeeded {
 		return
 	}
-	k.lastExtension = resp.Op
-	k.nextExtensionAt = resp.Return + rand.N(usualExpiry)
+	key.lastExtension = resp.Op
+	key.nextExtensionAt = resp.Return + rand.N(usualExpiry)
 	if run.OneIn(2) {
-		// Half of the extensions race with the expiry: they are sent within about two round trips of it.
-		window := 10*time.Millisecond + 2*(resp.Return-resp.Call)
-		k.nextExtensionAt = resp.Return + usualExpiry - window + rand.N(window)
+		// Half of the extensions race with the expiry: they are sent up to about two round trips before it.
+		roundTrip := resp.Return - resp.Call
+		maxLead := 10*time.Millisecond + 2*roundTrip
+		key.nextExtensionAt = resp.Return + usualExpiry - maxLead + rand.N(maxLead)
 	}
 }
 
-func (k *expiringKey) set() run.Response {
-	body := fmt.Sprintf(`{"op":"set","key":%q,"value":"v","ttl":%.0f}`, k.name, shortTTL.Seconds())
-	resp := k.Send(http.MethodPost, "/apply", body)
-	resp.Op = resp.As("set %s with a TTL of %v", k.name, shortTTL)
+func (key *expiringKey) set() run.Response {
+	body := fmt.Sprintf(`{"op":"set","key":%q,"value":"v","ttl":%.0f}`, key.name, shortTTL.Seconds())
+	resp := key.client.Send(http.MethodPost, "/apply", body)
+	resp.Op = resp.As("set %s with a TTL of %v", key.name, shortTTL)
 	return resp
 }
 
-func (k *expiringKey) renew(header http.Header) run.Response {
-	resp := k.SendWith(header, http.MethodPost, "/v1/kv/"+k.name+"?renew=true", "")
-	resp.Op = resp.As("renew %s", k.name)
+func (key *expiringKey) renew(header http.Header) run.Response {
+	resp := key.client.SendWith(header, http.MethodPost, "/v1/kv/"+key.name+"?renew=true", "")
+	resp.Op = resp.As("renew %s", key.name)
 	return resp
 }

@@ -1,10 +1,16 @@
 package workload
 
-// This file checks the Go client's Update, which runs a function as a transaction. Update commits the function's writes
-// only if the keys that the function read are unchanged, and otherwise calls the function again.
+// This file checks the Go client's Update, which runs a function as a transaction. Each call of that function is an
+// attempt. Update commits an attempt's writes if the keys that it read are unchanged, and otherwise makes another
+// attempt. The function may also abandon the transaction, by returning an error.
 //
-// Only the last attempt may take effect, and it must do so if Update succeeds. The reads of that attempt must show one
-// state of the store, and every attempt must see its own writes. Package model judges most of this from the record.
+// Update makes three promises:
+//
+//   - Only the last attempt may take effect. It must do so if Update succeeds, and must not if it was abandoned.
+//   - The reads of the last attempt show one state of the store, whether it was committed or abandoned.
+//   - Every attempt sees its own writes.
+//
+// The user records each attempt as a write. Package model judges that record after the run.
 
 import (
 	"context"
@@ -21,96 +27,106 @@ import (
 	"dbdb/tests/verdict"
 )
 
-// maxFullAttempts is how often an Update tries all of its actions. Later attempts write only a key that no other user
-// writes. On slow links, the Update would otherwise lose every conflict, and never end.
-const maxFullAttempts = 3
-
 var errAbandoned = errors.New("the function abandons its transaction")
 
-// update performs the actions with Update, and records each attempt as a write.
-//
-// Update returns no log index, which the model needs. So the first action of every attempt sets the user's receipt
-// key. A read of that key then shows whether the write took effect, and at which index.
+// update performs the actions with one call of Update, and records and checks the result.
 func (u goUser) update(actions []model.Action) history.Outcome {
-	receiptKey := fmt.Sprint(appPrefix, "receipt/", u.gen.id)
-	actions = slices.Insert(actions, 0, model.Action{Kind: model.SetKey, Key: receiptKey, Condition: new(uint64)})
-	actions = u.addReadOnlyKeys(actions)
-	abandons := u.Running() && run.OneIn(5)
+	t := u.planTransaction(actions)
+	op, err := u.call("Update", func(ctx context.Context) error { return u.client.Update(ctx, t.attempt) })
 
-	var attempts [][]model.Action
-	var lastReads []model.Entry
-	op, err := u.call("Update", func(ctx context.Context) error {
-		return u.client.Update(ctx, func(tx *client.Tx) (err error) {
-			attempt := slices.Clone(actions)
-			if len(attempts) >= maxFullAttempts {
-				attempt = attempt[:1] // Only the receipt remains.
-			}
-			attempts = append(attempts, attempt)
-			lastReads, err = u.runAttempt(tx, attempt)
-			if err == nil && abandons {
-				return errAbandoned
-			}
-			return err
-		})
-	})
-	if len(attempts) == 0 {
-		return op.Outcome
+	lastAttempt := u.recordAttempts(op, t.attempts, err)
+	isCommitted := err == nil
+	// Update returns the function's error only after it has confirmed the reads, because the decision to abandon may
+	// rest on them. After any other error, the reads may come from different states.
+	isAbandoned := err == errAbandoned
+	if isCommitted || isAbandoned {
+		readsOp := op.As("the reads of %s", lastAttempt.Text)
+		recordRead(u.Env, u.gen, &model.Read{Op: readsOp, Guarantee: history.Atomicity, Entries: t.lastReads})
 	}
-
-	last := u.recordAttempts(op, attempts, err)
-	if err == nil || err == errAbandoned {
-		reads := &model.Read{Op: op.As("the reads of %s", last.Text), Guarantee: history.Atomicity, Entries: lastReads}
-		recordRead(u.Env, u.gen, reads)
-	}
-	if err == nil {
-		u.checkReceipt(last)
+	if isCommitted {
+		u.checkReceipt(lastAttempt)
 	}
 	return op.Outcome
 }
 
-// addReadOnlyKeys adds up to two keys that the transaction reads, but does not write.
-func (u goUser) addReadOnlyKeys(actions []model.Action) []model.Action {
-	keys := u.gen.distinctKeys(rand.IntN(3))
-	for _, key := range keys {
-		isUsed := slices.ContainsFunc(actions, func(a model.Action) bool { return a.Key == key })
-		if !isUsed {
-			actions = append(actions, model.Action{Kind: model.CheckKey, Key: key, Condition: new(uint64)})
-		}
-	}
-	return actions
+// A transaction is the plan for one call of Update, and the record of its attempts.
+type transaction struct {
+	user goUser
+	// The receipt sets a key that no other user writes, and is the first action of every attempt. Update returns no log
+	// index, so only a later read of this key shows whether an attempt took effect, and at which index.
+	receipt  model.Action
+	actions  []model.Action // The actions follow the receipt.
+	abandons bool           // Every attempt ends with errAbandoned.
+
+	attempts  [][]model.Action // the actions of each attempt so far
+	lastReads []model.Entry    // what the latest attempt has read
 }
 
-// runAttempt performs the actions in tx, and returns what it has read. It changes the actions to match what it does:
-//
-//   - Each set gets a new value, so that the model can tell the attempts apart.
-//   - If an action has a condition, its key is read first. The condition becomes the index that was read, because that
-//     is the condition that Update must enforce.
-func (u goUser) runAttempt(tx *client.Tx, actions []model.Action) ([]model.Entry, error) {
-	for k := range actions {
-		if actions[k].Kind == model.SetKey {
-			actions[k].Value = u.gen.uniqueValue()
+// planTransaction adds a receipt to the actions, and a few keys that the transaction only reads.
+func (u goUser) planTransaction(actions []model.Action) *transaction {
+	const maxReadOnlyKeys, abandonOneIn = 2, 5
+	receiptKey := fmt.Sprint(appPrefix, "receipt/", u.gen.id)
+	receipt := model.Action{Kind: model.SetKey, Key: receiptKey, Condition: readKeyFirst()}
+
+	readOnlyKeys := u.gen.distinctKeys(rand.IntN(maxReadOnlyKeys + 1))
+	for _, key := range readOnlyKeys {
+		isUsed := slices.ContainsFunc(actions, func(a model.Action) bool { return a.Key == key })
+		if !isUsed {
+			actions = append(actions, model.Action{Kind: model.CheckKey, Key: key, Condition: readKeyFirst()})
 		}
 	}
-	var reads []model.Entry
+	// After the faults, useHealedCluster needs an Update that commits.
+	abandons := u.Running() && run.OneIn(abandonOneIn)
+	return &transaction{user: u, receipt: receipt, actions: actions, abandons: abandons}
+}
+
+// readKeyFirst returns a placeholder for a condition. An attempt reads the key of each action that has a condition, and
+// replaces the condition with the index that it finds.
+func readKeyFirst() *uint64 { return new(uint64) }
+
+// attempt is the function that Update calls.
+func (t *transaction) attempt(tx *client.Tx) error {
+	actions := t.nextActions()
+	t.attempts = append(t.attempts, actions)
+	t.lastReads = nil
 	for k, a := range actions {
 		if a.Condition != nil {
-			found, err := u.readInTransaction(tx, a.Key)
+			found, err := t.user.readInTransaction(tx, a.Key)
 			if err != nil {
-				return nil, err
+				return err
 			}
-			reads = append(reads, found)
-			actions[k].Condition = &found.Index
+			t.lastReads = append(t.lastReads, found)
+			actions[k].Condition = &found.Index // Update must commit only if the key still has this index.
 		}
 		switch a.Kind {
 		case model.SetKey:
 			tx.SetWithTTL(a.Key, a.Value, time.Duration(a.TTL)*time.Second)
-			u.checkOwnWrite(tx, a)
+			t.user.checkOwnWrite(tx, a)
 		case model.DeleteKey:
 			tx.Delete(a.Key)
-			u.checkOwnWrite(tx, a)
+			t.user.checkOwnWrite(tx, a)
 		}
 	}
-	return reads, nil
+	if t.abandons {
+		return errAbandoned
+	}
+	return nil
+}
+
+// nextActions returns the actions of the next attempt. Their values are new, so the model can tell the attempts apart.
+func (t *transaction) nextActions() []model.Action {
+	// On slow links, an Update could lose every conflict and never end. So later attempts write only the receipt.
+	const maxFullAttempts = 3
+	actions := []model.Action{t.receipt}
+	if len(t.attempts) < maxFullAttempts {
+		actions = append(actions, t.actions...)
+	}
+	for k := range actions {
+		if actions[k].Kind == model.SetKey {
+			actions[k].Value = t.user.gen.uniqueValue()
+		}
+	}
+	return actions
 }
 
 // readInTransaction gets a key through tx, and records the read.
@@ -137,8 +153,9 @@ func (u goUser) checkOwnWrite(tx *client.Tx, a model.Action) {
 	}
 }
 
-// recordAttempts records the attempts of an Update that returned err, and returns the last attempt. That attempt has
-// the outcome of the whole call. The earlier attempts count as failed, so the model objects if they took effect.
+// recordAttempts records the attempts of an Update that returned err, and returns the last attempt. Update always makes
+// at least one attempt. The last attempt has the outcome of the whole call. The earlier attempts count as failed, so
+// the model objects if they took effect.
 func (u goUser) recordAttempts(op history.Op, attempts [][]model.Action, err error) model.Write {
 	repeated := op.As("Update, in an attempt that it repeated")
 	repeated.Outcome = history.Failed
@@ -153,12 +170,15 @@ func (u goUser) recordAttempts(op history.Op, attempts [][]model.Action, err err
 	return last
 }
 
-// checkReceipt requires the receipt key to have the value that an acknowledged Update gave it.
-func (u goUser) checkReceipt(acknowledged model.Write) {
-	receipt := acknowledged.Actions[0]
+// checkReceipt reads the receipt's key, which must have the value that the committed attempt gave it.
+func (u goUser) checkReceipt(committed model.Write) {
+	receipt := committed.Actions[0]
 	read := u.read(receipt.Key)
-	if read != nil && read.Entries[0].Value != receipt.Value {
+	if read == nil {
+		return // A fault has failed the read.
+	}
+	if read.Entries[0].Value != receipt.Value {
 		u.Violate(verdict.WrongResult, history.ExactlyOnce, "an acknowledged Update was lost",
-			acknowledged.Describe(receipt.Key), read.Describe(receipt.Key))
+			committed.Describe(receipt.Key), read.Describe(receipt.Key))
 	}
 }

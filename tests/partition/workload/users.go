@@ -26,44 +26,52 @@ var rawUserTimeouts = []time.Duration{run.NodeTimeout, time.Second, 300 * time.M
 // the Go client.
 type user interface {
 	fmt.Stringer
+	// get reads one key.
 	get(key string)
 	// scan returns one page of keys, or nil if the request failed.
 	scan(model.Query) *model.Read
+	// write performs all of the actions, or none.
 	write([]model.Action) history.Outcome
 }
 
 // useAPI runs all users until the faults end, and then checks the healed cluster.
-func useAPI(r *run.Env) {
-	defer r.Recorded.IsComplete.Store(true) // Other workloads wait for this before their final checks.
+func useAPI(env *run.Env) {
+	defer env.Recorded.IsComplete.Store(true) // Other workloads wait for this before their final checks.
 
-	rawUsers := r.Size * len(rawUserTimeouts)
-	var goClients []*client.Client // one for each Go user
-	if r.World.Runs(history.ExactlyOnce) {
-		// Three users share a client, as the goroutines of an application do.
-		shared := r.NewClient(0, &run.Link{Lossy: true})
-		private := r.NewClient(1, &run.Link{Lossy: true})
-		goClients = []*client.Client{shared, shared, shared, private}
-	}
-	// A larger cluster has more users, so each user pauses for longer.
-	meanPause := time.Duration(r.Size) * 7 * time.Millisecond
+	const pausePerNode = 7 * time.Millisecond // A larger cluster has more users, so each user pauses for longer.
+	meanPause := time.Duration(env.Size) * pausePerNode
+	rawUserCount := env.Size * len(rawUserTimeouts)
+	goClients := newGoClients(env)
 
-	testkit.Concurrently(rawUsers+len(goClients), func(k int) {
-		gen := newGenerator(r, k+1)
+	testkit.Concurrently(rawUserCount+len(goClients), func(k int) {
+		gen := newGenerator(env, k+1)
 		var u user
-		if k < rawUsers {
-			node := k % r.Size
-			timeout := rawUserTimeouts[k/r.Size]
-			c := r.NewHTTPClient(history.Linearizability, fmt.Sprint("client ", gen.id), node, timeout)
-			u = rawUser{c, gen}
+		if k < rawUserCount {
+			node := k % env.Size
+			timeout := rawUserTimeouts[k/env.Size]
+			c := env.NewHTTPClient(history.Linearizability, fmt.Sprint("client ", gen.id), node, timeout)
+			u = rawUser{HTTPClient: c, gen: gen}
 		} else {
-			u = goUser{r, goClients[k-rawUsers], gen}
+			u = goUser{Env: env, client: goClients[k-rawUserCount], gen: gen}
 		}
-		for r.Running() {
+		for env.Running() {
 			sendRandom(u, gen)
-			r.Think(meanPause)
+			env.Think(meanPause)
 		}
 	})
-	useHealedCluster(r)
+	useHealedCluster(env)
+}
+
+// newGoClients returns a client for each Go user. Three users share a client, as the goroutines of an application do.
+// The clients' links lose some responses, which forces the retries that must not repeat a write.
+func newGoClients(env *run.Env) []*client.Client {
+	if !env.World.Runs(history.ExactlyOnce) {
+		return nil
+	}
+	const secondNode = 1
+	shared := env.NewClient(firstNode, &run.Link{Lossy: true})
+	private := env.NewClient(secondNode, &run.Link{Lossy: true})
+	return []*client.Client{shared, shared, shared, private}
 }
 
 // sendRandom has a user perform one random operation.
@@ -106,22 +114,26 @@ func refreshSomeConditions(u user, gen *generator, actions []model.Action) {
 }
 
 // useHealedCluster requires the Go client, and a raw user of each node, to commit a transaction and to list all keys.
-func useHealedCluster(r *run.Env) {
-	gen := newGenerator(r, 0)
-	withGoClient := goUser{r, r.NewClient(0, &run.Link{NoHandicaps: true}), gen}
+// In some seeds, it first runs the checks of overflow.go, which need a healthy cluster.
+func useHealedCluster(env *run.Env) {
+	const finalUserID = 0 // The IDs of the other users begin at 1.
+	gen := newGenerator(env, finalUserID)
+	goClient := env.NewClient(firstNode, &run.Link{NoHandicaps: true})
+	withGoClient := goUser{Env: env, client: goClient, gen: gen}
 	var rawUsers []user
-	for node := range r.Size {
-		c := r.NewHTTPClient(history.Linearizability, "final client", node, run.NodeTimeout)
-		rawUsers = append(rawUsers, rawUser{c, gen})
+	for node := range env.Size {
+		c := env.NewHTTPClient(history.Linearizability, "final client", node, run.NodeTimeout)
+		rawUsers = append(rawUsers, rawUser{HTTPClient: c, gen: gen})
 	}
-	overflowInSomeSeeds(r, rawUsers[0], gen)
+	overflowInSomeSeeds(env, rawUsers[firstNode], gen)
 
-	r.Await("the Go client commits an Update", func() bool {
-		return withGoClient.update(nil) == history.Succeeded
+	env.Await("the Go client commits an Update", func() bool {
+		outcome := withGoClient.update(nil) // Even without actions, update writes a key of its own.
+		return outcome == history.Succeeded
 	})
 	allUsers := append([]user{withGoClient}, rawUsers...)
 	for _, u := range allUsers {
-		r.Await(u.String()+" writes and lists keys", func() bool {
+		env.Await(u.String()+" writes and lists keys", func() bool {
 			outcome := u.write([]model.Action{
 				{Kind: model.SetKey, Key: hotKeys[0], Value: gen.uniqueValue()},
 				{Kind: model.DeleteKey, Key: hotKeys[1]},

@@ -1,7 +1,8 @@
 package workload
 
-// This file receives the batches of a watch (see watch.go), through the Go client or over plain HTTP. A batch has either
-// the changes since the previous batch, or is a reset, which has the whole state of the watched keys.
+// This file receives the batches of a watch (see watch.go), through the Go client or over plain HTTP. A batch has the
+// changes since the previous batch, unless it is a reset, which has the whole state of the watched keys. Over HTTP,
+// each batch ends with a token, with which another request can resume the watch. The response to a request is a stream.
 //
 // Three promises are checked here: a watch begins with a reset, it can resume on another node, and a stream that falls
 // behind catches up or ends.
@@ -40,7 +41,7 @@ func (w *watch) followWithGoClient(ctx context.Context) {
 			read.Add(entry)
 		}
 		isFirst := len(w.batches) == 0
-		w.accept(read, isFirst)
+		w.receive(read, isFirst)
 	}
 }
 
@@ -54,18 +55,19 @@ func (w *watch) followOverHTTP(ctx context.Context) {
 	moves := 0
 	hasResumedElsewhere := false
 	for ctx.Err() == nil {
-		if w.moves {
+		if w.habits.changesNodes {
 			w.NextNode()
 		}
 		path := watchPath(w.query)
-		if w.since != "" {
-			path += sinceParameter + w.since
+		if w.resumeToken != "" {
+			path += sinceParameter + w.resumeToken
 		}
 		batchesBefore := len(w.batches)
 		wasRejected := w.stream(ctx, path)
 		newBatches := w.batches[batchesBefore:]
 		wasServed := len(newBatches) > 0
 
+		// A move counts only if the other node has judged the token, and not if a fault has failed the request.
 		if w.Node != tokenIssuer && (wasServed || wasRejected) {
 			moves++
 			if wasServed && newBatches[0].IsChanges {
@@ -83,12 +85,13 @@ func (w *watch) followOverHTTP(ctx context.Context) {
 	}
 }
 
-// stream sends one request, and accepts the batches of its response. It reports whether the node rejected the request
+// stream sends one request, and receives the batches of its response. It reports whether the node rejected the request
 // as invalid. A node that is unreachable, unavailable or overloaded has not rejected the request.
+// While the stream is open, checkFreshness runs beside it.
 func (w *watch) stream(ctx context.Context, path string) (wasRejected bool) {
 	ctx, endStream := context.WithCancel(ctx)
 	defer endStream()
-	if w.moves {
+	if w.habits.changesNodes {
 		time.AfterFunc(time.Second, endStream)
 	}
 	call := w.Event(w.String(), "GET %s", path)
@@ -98,35 +101,40 @@ func (w *watch) stream(ctx context.Context, path string) (wasRejected bool) {
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return resp.StatusCode < http.StatusInternalServerError && resp.StatusCode != http.StatusTooManyRequests
+		isUnavailable := resp.StatusCode >= http.StatusInternalServerError
+		isOverloaded := resp.StatusCode == http.StatusTooManyRequests
+		return !isUnavailable && !isOverloaded
 	}
 	node := w.Node // The watch may move on while checkFreshness still runs.
 	w.goroutines.Go(func() { w.checkFreshness(ctx, call.Client, node) })
 	isResuming := strings.Contains(path, sinceParameter)
-	w.acceptAll(call, resp.Body, isResuming)
+	w.receiveAll(call, resp.Body, isResuming)
 	return false
 }
 
-// acceptAll accepts batches until the response ends, and keeps the resume token of the last complete batch.
-func (w *watch) acceptAll(call history.Op, body io.Reader, isResuming bool) {
+// receiveAll receives batches until the response ends, and keeps the resume token of the last complete batch.
+func (w *watch) receiveAll(call history.Op, body io.Reader, isResuming bool) {
 	in := json.NewDecoder(body)
 	isFirst := true
 	for {
 		// A new watch begins with the whole state. Any other batch has changes, unless readBatch finds a reset in it.
 		batch := &model.Read{Op: call, Guarantee: history.Watches, Query: &w.query, IsChanges: isResuming || !isFirst}
-		since, isComplete := readBatch(w.Env, in, batch)
+		token, isComplete := readBatch(w.Env, in, batch)
 		if !isComplete {
 			return
 		}
-		w.since = since
-		w.accept(batch, isFirst)
+		w.resumeToken = token
+		w.receive(batch, isFirst)
 		isFirst = false
 	}
 }
 
-// accept keeps a batch that has just arrived. The first batch of a call must be as current as a linearizable read.
-// Later batches may lag, so the model treats them as stale reads.
-func (w *watch) accept(batch *model.Read, isFirstOfCall bool) {
+// receive adds a batch that has just arrived to w.batches, and requires the watch's first batch to be a reset. If the
+// watcher has the habit of stalling, receive may then pause.
+//
+// The first batch of each call must be as current as a linearizable read. Later batches may lag, so they are marked as
+// stale reads.
+func (w *watch) receive(batch *model.Read, isFirstOfCall bool) {
 	batch.Return = w.Now()
 	if !isFirstOfCall {
 		batch.Call = batch.Return
@@ -145,7 +153,7 @@ func (w *watch) accept(batch *model.Read, isFirstOfCall bool) {
 
 	// A watcher that stalls reads for stallTime, and then pauses for just as long.
 	const stallTime = 3 * time.Second
-	if w.stalls && w.Now()-w.lastStallEnd > stallTime {
+	if w.habits.stalls && w.Now()-w.lastStallEnd > stallTime {
 		w.Sleep(stallTime)
 		w.lastStallEnd = w.Now()
 	}
@@ -158,6 +166,7 @@ func (w *watch) checkFreshness(streamCtx context.Context, watcherName string, no
 	for streamCtx.Err() == nil {
 		missing, lastBatch, isBehind := w.firstMissingWrite()
 		if isBehind {
+			// The time counts from when the write was acknowledged, the stream was open, and the node was running.
 			dueSince := max(missing.Return, opened, w.RunningSince(node))
 			if w.Overdue(dueSince, WatchBound) {
 				summary := fmt.Sprintf("a watch stayed open for %v without receiving an acknowledged change", WatchBound)

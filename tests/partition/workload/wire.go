@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 	"strings"
 	"unicode/utf8"
@@ -21,7 +22,8 @@ import (
 // --- Requests ---
 
 const (
-	// sinceParameter and a resume token follow a watchPath if the watch resumes.
+	// A watch resumes with the token that ended its last batch. The token has the form CLUSTER-INDEX, and follows
+	// sinceParameter at the end of a watchPath.
 	sinceParameter = "&since="
 	// resetToken is the resume token that asks for the whole state.
 	resetToken = "0-0"
@@ -55,6 +57,10 @@ func scanPath(q model.Query) string {
 // etag returns the ETag of a key that has this index.
 func etag(index uint64) string { return fmt.Sprintf(`"%d"`, index) }
 
+// failingCondition returns a header that expects index 1. No key has that index, because a log never begins with a
+// client's write: a new leader first appends a no-op.
+func failingCondition() http.Header { return http.Header{"If-Match": {etag(1)}} }
+
 // transactionJSON returns the body with which POST /apply performs all of the actions, or none.
 func transactionJSON(actions []model.Action) string {
 	var objects []string
@@ -64,7 +70,7 @@ func transactionJSON(actions []model.Action) string {
 	return "[" + strings.Join(objects, ",") + "]"
 }
 
-// actionJSON returns an action as an object for POST /apply.
+// actionJSON returns an action as an object for POST /apply. It picks one of two encodings of an emoji at random.
 func actionJSON(a model.Action) string {
 	fields := struct {
 		Op     string  `json:"op"`
@@ -113,26 +119,27 @@ type jsonLine struct {
 
 // readBatch fills batch with the lines up to the next marker, and returns that marker's resume token. The batch is
 // incomplete if the response ends first, as a fault may make it do. A malformed response is a violation.
-func readBatch(r *run.Env, in *json.Decoder, batch *model.Read) (since string, isComplete bool) {
+func readBatch(env *run.Env, in *json.Decoder, batch *model.Read) (resumeToken string, isComplete bool) {
 	for {
 		var line jsonLine
 		err := in.Decode(&line)
 		if isMalformed(err) {
-			evidence := r.Event(batch.Client, "%s, at the key %q", batch.Text, line.Key)
-			r.Violate(verdict.WrongResult, batch.Guarantee, "a response is malformed: "+err.Error(), evidence)
+			evidence := env.Event(batch.Client, "%s, at the key %q", batch.Text, line.Key)
+			env.Violate(verdict.WrongResult, batch.Guarantee, "a response is malformed: "+err.Error(), evidence)
 		}
 		switch {
 		case err != nil:
 			return "", false
 		case line.Reset:
+			// The whole state follows, and replaces any changes that the batch already has.
 			batch.Entries = nil
 			batch.IsChanges = false
 		case line.Key != "":
-			value := model.Abbreviate(line.Value + string(line.Base64))
+			value := model.Abbreviate(line.Value + string(line.Base64)) // At most one of the two is set.
 			batch.Add(model.Entry{Key: line.Key, Value: value, Index: line.Index, TTL: line.TTL, Deleted: line.Deleted})
-		case line.Index == 0 && !batch.Stale: // The marker of a stale scan need not have an index.
-			evidence := r.Event(batch.Client, "%s", batch.Text)
-			r.Violate(verdict.WrongResult, batch.Guarantee, "a progress marker has no index", evidence)
+		case line.Index == 0 && !batch.Stale: // A stale read may be at index 0.
+			evidence := env.Event(batch.Client, "%s", batch.Text)
+			env.Violate(verdict.WrongResult, batch.Guarantee, "a progress marker has no index", evidence)
 			return "", false
 		default: // The line is the marker.
 			batch.Index = line.Index
@@ -153,7 +160,8 @@ func isMalformed(err error) bool {
 func listedKeys(scan run.Response) (keys []string) {
 	for text := range strings.Lines(scan.Body) {
 		var line jsonLine
-		_ = json.Unmarshal([]byte(text), &line) // A malformed line is skipped here. readBatch checks the format.
+		// A malformed line is skipped. Other workloads check the format of scans.
+		_ = json.Unmarshal([]byte(text), &line)
 		if line.Key != "" {
 			keys = append(keys, line.Key)
 		}
