@@ -99,7 +99,7 @@ func checkProcesses(t *testing.T) []history.Result {
 			t.Skip("cannot inject any of the selected faults")
 		}
 		progressInterval := max(20*time.Second, flags.duration/10)
-		go n.ShowProgress(progressInterval)
+		go n.PrintActivity(progressInterval)
 		// With only a share of the time, the run may end before it has injected every kind of fault.
 		everyFault := !flags.backendsShareTime()
 		n.Exercise(workload.All, func() { n.InjectRounds(faults, flags.processesDuration(), everyFault) })

@@ -29,8 +29,8 @@ type Bucket struct {
 	// SlowestRetried is the latency of the slowest call of a Go client.
 	SlowestRetried time.Duration
 
-	// Timed and Bound are the latency and the bound of the request that has used the largest share of its bound.
-	Timed, Bound time.Duration
+	// BoundedLatency and Bound are the latency and the bound of the request that has used the largest share of its bound.
+	BoundedLatency, Bound time.Duration
 }
 
 // Summarize divides the samples of a run of the given duration into BucketCount buckets.
@@ -67,11 +67,11 @@ func bucketAt(at, duration time.Duration) int {
 	return min(k, BucketCount-1)
 }
 
-// addBounded keeps a request in b.Timed and b.Bound, if no earlier request has used as large a share of its bound.
+// addBounded keeps a request in b.BoundedLatency and b.Bound, if no earlier request has used as large a share of its bound.
 func (b *Bucket) addBounded(latency, bound time.Duration) {
 	isFirst := b.Bound == 0
-	if isFirst || shareOfBound(latency, bound) > shareOfBound(b.Timed, b.Bound) {
-		b.Timed, b.Bound = latency, bound
+	if isFirst || shareOfBound(latency, bound) > shareOfBound(b.BoundedLatency, b.Bound) {
+		b.BoundedLatency, b.Bound = latency, bound
 	}
 }
 

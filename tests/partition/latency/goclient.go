@@ -43,10 +43,10 @@ func (l *Load) NewMovingGoClient(first int) GoClient {
 
 // newLink returns the path between one Go client and the nodes. It injects no fault, and exempts the client from the
 // handicaps that a run may give its clients, such as giving up early.
-func newLink() *run.Link { return &run.Link{NoHandicaps: true} }
+func newLink() *run.ClientLink { return &run.ClientLink{NoHandicaps: true} }
 
 // goClientAt returns a Go client that uses only one node.
-func (l *Load) goClientAt(node int, link *run.Link) *client.Client {
+func (l *Load) goClientAt(node int, link *run.ClientLink) *client.Client {
 	host := node + 1 // Hosts are numbered from 1.
 	return l.NewClientAt(cluster.HostAddr(host), link)
 }

@@ -60,7 +60,7 @@ func denyRenewals(n *Nemesis, order []int) {
 	n.awaitFreshConnections() // The pause also lets the nodes notice that an earlier drill has restored the token.
 	// The other drills' Go clients use the operator's token. With NoHandicaps unset, this client uses the application's
 	// token, whose permissions the drill can revoke.
-	c := n.NewClientAt(n.Backend.Addr(node), &run.Link{NoHandicaps: false})
+	c := n.NewClientAt(n.Backend.Addr(node), &run.ClientLink{NoHandicaps: false})
 	defer c.Close()
 	// The holder cannot release this lock, so the key can outlive the drill. The time gives each drill a free key.
 	key := "denied/" + n.Now().String()

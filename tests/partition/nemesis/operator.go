@@ -58,7 +58,7 @@ func (n *Nemesis) transferLeadership(via, successor int) {
 // newGoClient returns a Go client that tries the given node first. The client has none of the handicaps that a world may
 // give the workloads' clients: it knows all nodes, retries for the usual time, and has a token that no fault revokes.
 func (n *Nemesis) newGoClient(first int) *client.Client {
-	return n.NewClient(first, &run.Link{NoHandicaps: true})
+	return n.NewClient(first, &run.ClientLink{NoHandicaps: true})
 }
 
 // voterIDs returns the sorted IDs of the voters that a status lists.

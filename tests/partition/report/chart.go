@@ -122,7 +122,7 @@ func (c *chart) drawLatency(top float64) {
 // request that has used the most of its bound, and that bound.
 func (c *chart) drawLatencyBound(top, x float64, b history.Bucket) {
 	const bucketWidth = plotWidth / history.BucketCount
-	latency, bound := b.Timed, b.Bound
+	latency, bound := b.BoundedLatency, b.Bound
 	c.dash("bound", x, latencyY(top, bound), bucketWidth)
 	class := "timed"
 	if latency > bound {

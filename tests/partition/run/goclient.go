@@ -13,11 +13,11 @@ import (
 )
 
 // This file creates instances of dbdb's Go client, which retries and fails over by itself. Each client connects through
-// a Link, which can inject faults. The run closes these clients when it stops.
+// a ClientLink, which can inject faults. The run closes these clients when it stops.
 
 // NewClient returns a Go client that tries firstNode before the other nodes. Unless link.NoHandicaps is set, the
 // run's configuration may handicap the client: it may know only one node or a load balancer, and it may give up early.
-func (e *Env) NewClient(firstNode int, link *Link) *client.Client {
+func (e *Env) NewClient(firstNode int, link *ClientLink) *client.Client {
 	cfg := client.Config{FixedEndpoints: e.World.FixedEndpoints}
 	for k := range e.Size {
 		node := (firstNode + k) % e.Size
@@ -51,12 +51,12 @@ func (e *Env) balance(addr string) string {
 }
 
 // NewClientAt returns a Go client that only ever uses one address.
-func (e *Env) NewClientAt(addr string, link *Link) *client.Client {
+func (e *Env) NewClientAt(addr string, link *ClientLink) *client.Client {
 	return e.Connect(client.Config{Endpoints: []string{addr}, FixedEndpoints: true}, link)
 }
 
 // Connect returns a Go client with the caller's configuration, to which it adds the run's credentials and the link.
-func (e *Env) Connect(cfg client.Config, link *Link) *client.Client {
+func (e *Env) Connect(cfg client.Config, link *ClientLink) *client.Client {
 	credentials := e.backend.Credentials()
 	cfg.TLS = credentials.TLS
 	cfg.Token = credentials.AppToken

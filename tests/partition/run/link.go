@@ -10,11 +10,11 @@ import (
 )
 
 // This file injects faults between one Go client and the cluster. Partitions and firewalls between nodes never affect a
-// client's connections. A Link can lose a response, or cut off the holder of a lock, while all nodes stay healthy.
+// client's connections. A ClientLink can lose a response, or cut off the holder of a lock, while all nodes stay
+// healthy.
 
-// Link stands between one Go client and the nodes. The zero value injects no fault.
-// A link between two nodes is a different type, cluster.Link.
-type Link struct {
+// ClientLink stands between one Go client and the nodes. The zero value injects no fault.
+type ClientLink struct {
 	// NoHandicaps exempts the client from the handicaps that a run may give its clients. The client then keeps all
 	// its endpoints, retries for the usual time, and has a token that no fault revokes.
 	NoHandicaps bool
@@ -37,14 +37,14 @@ type route func(addr string) string
 
 // SendTo redirects all new connections to one address. Open connections keep their destination, as they do behind a TCP
 // load balancer.
-func (l *Link) SendTo(addr string) {
+func (l *ClientLink) SendTo(addr string) {
 	l.setRoute(func(string) string { return addr })
 }
 
-func (l *Link) setRoute(to route) { l.route.Store(&to) }
+func (l *ClientLink) setRoute(to route) { l.route.Store(&to) }
 
 // destination returns where a new connection to addr goes.
-func (l *Link) destination(addr string) string {
+func (l *ClientLink) destination(addr string) string {
 	if redirect := l.route.Load(); redirect != nil {
 		return (*redirect)(addr)
 	}
@@ -53,10 +53,10 @@ func (l *Link) destination(addr string) string {
 
 // DropWrites makes all open connections drop their writes without an error, like a firewall that has lost its state.
 // New connections work.
-func (l *Link) DropWrites() { l.dropsUpTo.Store(l.dials.Load()) }
+func (l *ClientLink) DropWrites() { l.dropsUpTo.Store(l.dials.Load()) }
 
 // wrap returns a connection that suffers the link's faults. The number is what l.dials has counted for conn.
-func (l *Link) wrap(conn net.Conn, number int64) net.Conn {
+func (l *ClientLink) wrap(conn net.Conn, number int64) net.Conn {
 	dropsWrites := func() bool { return number <= l.dropsUpTo.Load() }
 	return linkConn{Conn: testkit.DropWrites(conn, dropsWrites), link: l}
 }
@@ -64,7 +64,7 @@ func (l *Link) wrap(conn net.Conn, number int64) net.Conn {
 // linkConn applies Cut, Delay and Lossy to a connection.
 type linkConn struct {
 	net.Conn
-	link *Link
+	link *ClientLink
 }
 
 func (c linkConn) Write(p []byte) (int, error) {

@@ -46,9 +46,9 @@ func (e *Env) Event(clientName, format string, args ...any) history.Op {
 // Chart adds a response to the report's charts of latency and errors.
 func (c *HTTPClient) Chart(resp Response) { c.addSample(history.Sample{Op: resp.Op}) }
 
-// ChartTimed adds a request to the report's chart of latency, together with the longest time that the guarantee
+// ChartWithBound adds a request to the report's chart of latency, together with the longest time that the guarantee
 // "latency" allows for the request.
-func (e *Env) ChartTimed(op history.Op, bound time.Duration) {
+func (e *Env) ChartWithBound(op history.Op, bound time.Duration) {
 	e.addSample(history.Sample{Op: op, Bound: bound})
 }
 

@@ -98,7 +98,7 @@ func (r *Run) Exercise(workloads map[string]func(*Env), injectFaults func()) {
 
 func (r *Run) writeLastingKey() error {
 	const firstNode = 0
-	c := r.NewClient(firstNode, &Link{NoHandicaps: true})
+	c := r.NewClient(firstNode, &ClientLink{NoHandicaps: true})
 	_, err := c.Set(r.Ctx, LastingKey, "")
 	return err
 }
@@ -123,9 +123,9 @@ func (r *Run) Stop() {
 	r.result.Duration = max(r.Now(), time.Second) // The charts divide by the duration, so it must not be 0.
 }
 
-// ShowProgress prints the numbers of faults and operations after each interval, until the faults end. A run on real
+// PrintActivity prints the numbers of faults and operations after each interval, until the faults end. A run on real
 // processes would otherwise print nothing for minutes.
-func (r *Run) ShowProgress(interval time.Duration) {
+func (r *Run) PrintActivity(interval time.Duration) {
 	for {
 		r.Sleep(interval)
 		if !r.Running() {

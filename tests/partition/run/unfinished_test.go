@@ -29,7 +29,7 @@ func TestClientsThatHangAreNamed(t *testing.T) {
 		c.Send(http.MethodGet, endlessWatch, "")
 	}
 	hangInGoClient := func(e *Env) {
-		faultless := &Link{}
+		faultless := &ClientLink{}
 		c := e.NewClient(onlyNode, faultless)
 		for range c.Watch(e.Ctx, allKeys) {
 			// The watch ends only when the run is aborted.

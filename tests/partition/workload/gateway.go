@@ -46,7 +46,7 @@ func useGateway(env *run.Env) {
 	u := gatewayUser{
 		Env:       env,
 		inspector: env.NewHTTPClient(history.Errors, "inspector", firstNode, time.Second),
-		client:    env.NewClientAt(cluster.GatewayAddr, &run.Link{NoHandicaps: true}),
+		client:    env.NewClientAt(cluster.GatewayAddr, &run.ClientLink{NoHandicaps: true}),
 	}
 	for round := 0; env.Running(); round++ {
 		u.inspector.NextNode()

@@ -29,7 +29,7 @@ func replaceCluster(env *run.Env) {
 		leaseTTL = 5 * time.Second
 		maxToken = 100 // The rival needs up to one write for each index below the token.
 	)
-	link := &run.Link{NoHandicaps: true}
+	link := &run.ClientLink{NoHandicaps: true}
 	holder := env.NewClientAt(env.NodeAddr(firstNode), link)
 	defer holder.Close()
 	lease, err := holder.Lock(env.Ctx, replacedKey, client.LockOptions{TTL: leaseTTL, MaxWait: time.Second})

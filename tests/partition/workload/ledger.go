@@ -49,7 +49,7 @@ func NewLedger(env *run.Env, node int) *Ledger {
 	l := &Ledger{
 		Env:        env,
 		Prefix:     fmt.Sprintf("burst/%d/", env.Now().Milliseconds()),
-		client:     env.NewClient(node, &run.Link{NoHandicaps: true}),
+		client:     env.NewClient(node, &run.ClientLink{NoHandicaps: true}),
 		writes:     map[string]ledgerWrite{},
 		watched:    map[string]uint64{},
 		auditBegun: make(chan struct{}),

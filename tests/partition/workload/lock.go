@@ -34,8 +34,8 @@ type contender struct {
 
 	name   string
 	client *client.Client
-	link   *run.Link   // delays or cuts the connections of this client only
-	latest *lastHolder // shared by all contenders
+	link   *run.ClientLink // delays or cuts the connections of this client only
+	latest *lastHolder     // shared by all contenders
 }
 
 // contendForLock runs the contenders until the faults end.
@@ -43,7 +43,7 @@ func contendForLock(env *run.Env) {
 	var latest lastHolder
 	testkit.Concurrently(contenderCount, func(k int) {
 		// A seed may handicap its clients, so that they give up early, for example. The first contender is exempt.
-		link := &run.Link{NoHandicaps: k == 0}
+		link := &run.ClientLink{NoHandicaps: k == 0}
 		name := fmt.Sprint("contender ", k+1)
 		c := contender{Env: env, name: name, client: env.NewClient(k, link), link: link, latest: &latest}
 		for env.Running() {

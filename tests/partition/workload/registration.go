@@ -137,7 +137,7 @@ func startInstance(env *run.Env, node int, key string, ttl time.Duration) (inst 
 		default: // Nobody reads the later results, and they must not block Register.
 		}
 	}
-	c := env.NewClient(node, &run.Link{NoHandicaps: true})
+	c := env.NewClient(node, &run.ClientLink{NoHandicaps: true})
 	go func() {
 		defer close(returned)
 		// An error is no violation, because the storage quota may reject the key.

@@ -69,8 +69,8 @@ func newGoClients(env *run.Env) []*client.Client {
 		return nil
 	}
 	const secondNode = 1
-	shared := env.NewClient(firstNode, &run.Link{Lossy: true})
-	private := env.NewClient(secondNode, &run.Link{Lossy: true})
+	shared := env.NewClient(firstNode, &run.ClientLink{Lossy: true})
+	private := env.NewClient(secondNode, &run.ClientLink{Lossy: true})
 	return []*client.Client{shared, shared, shared, private}
 }
 
@@ -118,7 +118,7 @@ func refreshSomeConditions(u user, gen *generator, actions []model.Action) {
 func useHealedCluster(env *run.Env) {
 	const finalUserID = 0 // The IDs of the other users begin at 1.
 	gen := newGenerator(env, finalUserID)
-	goClient := env.NewClient(firstNode, &run.Link{NoHandicaps: true})
+	goClient := env.NewClient(firstNode, &run.ClientLink{NoHandicaps: true})
 	withGoClient := goUser{Env: env, client: goClient, gen: gen}
 	var rawUsers []user
 	for node := range env.Size {

@@ -50,7 +50,7 @@ func runWatcher(env *run.Env, number int, habits watchHabits) {
 	c := env.NewHTTPClient(history.Watches, fmt.Sprint("watcher ", number+1), number%env.Size, noTimeout)
 	var goClient *client.Client
 	if habits.usesGoClient {
-		faultlessLink := &run.Link{}
+		faultlessLink := &run.ClientLink{}
 		goClient = env.NewClient(number, faultlessLink)
 	}
 	const unusedID = 0 // A generator's ID marks its values, and a watcher draws only ranges of keys.

@@ -115,10 +115,8 @@ func TestExhaustiveSearchAgreesOnWhatCanOccur(t *testing.T) {
 }
 
 func checkWhatCanOccur(t *testing.T, bounds clusterBounds) {
-	const (
-		rejected                Verdict = "rejected" // The parser has found that the logs break a rule.
-		maxServersAlwaysDecided         = 3
-	)
+	const rejected Verdict = "rejected" // The parser has found that the logs break a rule.
+	const maxServersAlwaysDecided = 3
 	canOccur := reachable(bounds)
 	counts := map[Verdict]int{}
 	for _, m := range bounds.models() {

@@ -27,10 +27,9 @@ import (
 // logID stands for a log. An even ID is a milestone, and an odd ID also has vanished entries.
 type logID int
 
-const (
-	emptyLog        logID = 0
-	idsPerMilestone       = 2 // an even ID, and the odd ID after it
-)
+const emptyLog logID = 0
+
+const idsPerMilestone = 2 // an even ID, and the odd ID after it
 
 func (id logID) hasVanishedEntries() bool { return id%2 == 1 }
 
