@@ -23,7 +23,8 @@ const (
 
 	// A site is a line of dbdb at which a goroutine can be interrupted (see interrupts.go). It has two names.
 	//
-	// line:kvstore/queue.go:101 names a site by its place. Shrinking uses this name, because it is the same in all runs.
+	// line:kvstore/queue.go:101 names a site by its place. Shrinking uses this name, because it is the same in all runs
+	// of one build.
 	linePrefix = "line:"
 	// site:37 is the 37th site that the run reaches. A user gets this name, because it stays valid for that run after
 	// an added print statement has moved the line.

@@ -29,7 +29,7 @@ import (
 // It expects the idle follower's later writes to succeed, and to take effect once.
 func evictSession(n *Nemesis, order []int) {
 	const laterWrites = 20
-	if !n.World.HasSpareNode() {
+	if !n.World.QuorumSurvivesOneFailure() {
 		return // The drill needs two followers.
 	}
 	n.awaitFreshConnections()

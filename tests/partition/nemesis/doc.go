@@ -12,6 +12,8 @@
 //   - A storm is a random series of faults and repairs, which overlap.
 //   - A moment is the instant at which a node begins a delicate activity, such as an election.
 //   - The victim is the node that a fault targets. Each fault gets an order: all nodes, shuffled, with the victim first.
+//   - An unreliable node may be stopping, misconfigured or no voter, so the checkers do not count it towards a healthy
+//     majority. The mark does nothing to the node itself.
 //   - To hold a fault is to leave it in place for a while.
 //   - A burst is a large number of concurrent requests, which fills one of dbdb's limits.
 //   - A position is an index that was committed before the first attempt of a write with an idempotency key.
@@ -31,7 +33,8 @@
 //   - n.World.TimeForSteps(k) is the time for k round trips and k fsyncs in a world with slow links or disks. In any
 //     other world it is zero.
 //
-// The odds of random choices, as in n.oneIn(4), only set how often the runs take each path. No check depends on them.
+// The odds of random choices, as in n.oneIn(4), only set how often the runs take each path. No bound depends on them,
+// but a long campaign must still reach every limit.
 //
 // # Files
 //

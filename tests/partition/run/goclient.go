@@ -29,7 +29,7 @@ func (e *Env) NewClient(firstNode int, link *ClientLink) *client.Client {
 	switch {
 	case e.World.BehindBalancer:
 		cfg.Endpoints = []string{cluster.BalancerAddr}
-		link.setRoute(e.balance)
+		link.setRedirect(e.balance)
 	case e.World.OneEndpoint:
 		cfg.Endpoints = cfg.Endpoints[:1]
 	}

@@ -15,37 +15,41 @@ import (
 
 // ClientLink stands between one Go client and the nodes. The zero value injects no fault.
 type ClientLink struct {
-	// NoHandicaps exempts the client from the handicaps that a run may give its clients. The client then keeps all
-	// its endpoints, retries for the usual time, and has a token that no fault revokes.
+	// NoHandicaps is read by Env.NewClient and Env.Connect, and not by the link. It exempts the client from the
+	// handicaps that a run may give its clients:
+	//
+	//   - The client knows only one node, or only a load balancer.
+	//   - The client stops retrying early.
+	//   - The client has a token that a fault may revoke.
 	NoHandicaps bool
-	// Lossy makes the link hold some responses back, and then break their connections.
+	// Lossy makes some reads fail: the link waits, discards the data that it has read, and closes the connection.
 	Lossy bool
 	// Cut makes every write to a connection fail, for as long as it is set.
 	Cut atomic.Bool
 	// Delay is a time.Duration that is added to each read from a connection.
 	Delay atomic.Int64
 
-	route atomic.Pointer[route] // nil unless connections are redirected
+	redirect atomic.Pointer[redirectFunc] // nil unless connections are redirected
 
 	// The link numbers its connections from 1, so that DropWrites can spare the connections that come later.
 	dials     atomic.Int64 // the number of the latest connection
 	dropsUpTo atomic.Int64 // Connections with a number up to this value drop their writes.
 }
 
-// A route returns where a new connection to addr really goes.
-type route func(addr string) string
+// A redirectFunc returns where a new connection to addr really goes.
+type redirectFunc func(addr string) string
 
 // SendTo redirects all new connections to one address. Open connections keep their destination, as they do behind a TCP
 // load balancer.
 func (l *ClientLink) SendTo(addr string) {
-	l.setRoute(func(string) string { return addr })
+	l.setRedirect(func(string) string { return addr })
 }
 
-func (l *ClientLink) setRoute(to route) { l.route.Store(&to) }
+func (l *ClientLink) setRedirect(redirect redirectFunc) { l.redirect.Store(&redirect) }
 
 // destination returns where a new connection to addr goes.
 func (l *ClientLink) destination(addr string) string {
-	if redirect := l.route.Load(); redirect != nil {
+	if redirect := l.redirect.Load(); redirect != nil {
 		return (*redirect)(addr)
 	}
 	return addr
@@ -55,9 +59,9 @@ func (l *ClientLink) destination(addr string) string {
 // New connections work.
 func (l *ClientLink) DropWrites() { l.dropsUpTo.Store(l.dials.Load()) }
 
-// wrap returns a connection that suffers the link's faults. The number is what l.dials has counted for conn.
-func (l *ClientLink) wrap(conn net.Conn, number int64) net.Conn {
-	dropsWrites := func() bool { return number <= l.dropsUpTo.Load() }
+// wrap returns a connection that suffers the link's faults. connNumber is the number that conn got from l.dials.
+func (l *ClientLink) wrap(conn net.Conn, connNumber int64) net.Conn {
+	dropsWrites := func() bool { return connNumber <= l.dropsUpTo.Load() }
 	return linkConn{Conn: testkit.DropWrites(conn, dropsWrites), link: l}
 }
 

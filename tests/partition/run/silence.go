@@ -55,8 +55,8 @@ func (e *Env) AwaitSilenceEnd() {
 	}
 }
 
-// RestartTimeLimits makes the time limits of the checkers begin now. It is for a fault that strikes while the cluster
-// recovers from an earlier fault, because the recovery must then start again.
+// RestartTimeLimits makes the checkers of progress and status count from now. It is for a fault that strikes while the
+// cluster recovers from an earlier fault, because the recovery must then start again.
 func (r *Run) RestartTimeLimits() {
 	s := &r.silence
 	s.mu.Lock()

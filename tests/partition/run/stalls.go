@@ -18,8 +18,13 @@ type stalls struct {
 }
 
 // Overdue reports whether more than bound has passed since the given time of the run. It extends the bound to allow for
-// stalls of the test machine. Nothing is overdue since history.Never.
+// stalls of the test machine.
+//
+// A caller whose time limit has not begun passes history.Never as since. That time lies in the future, so Overdue
+// returns false.
 func (e *Env) Overdue(since, bound time.Duration) bool {
+	// Only the longest stall is recorded, but a wait may span more than one stall. The number is an allowance, and is
+	// not derived from any timeout of dbdb.
 	const toleratedStalls = 2
 	elapsed := e.Now() - since
 	extension := toleratedStalls * e.stalls.longestSoFar()
@@ -27,7 +32,7 @@ func (e *Env) Overdue(since, bound time.Duration) bool {
 }
 
 // longestSoFar returns the longest stall, including a stall that MeasureStalls has not recorded yet. The current probe
-// may still be stuck, or may not have been scheduled since the machine woke up.
+// may still be stuck, or may not have been scheduled yet after the stall ended.
 func (s *stalls) longestSoFar() time.Duration {
 	var ongoing time.Duration
 	if due := s.probeDue.Load(); due != nil {

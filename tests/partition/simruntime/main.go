@@ -89,7 +89,7 @@ func buildWithFallback(binary string) error {
 // buildExact builds the suite with the seeded runtime, on top of baseOverlay, and checks that a seed repeats.
 func buildExact(binary, baseOverlay string) error {
 	dir := overlayDir(binary)
-	release, goroot, err := findGo(dir)
+	release, goroot, err := prepareToolchain(dir)
 	if err != nil {
 		return err
 	}

@@ -25,7 +25,7 @@ func TestLinkFollowsTheDownloadedToolchain(t *testing.T) {
 	const moduleCache = "/go/pkg/mod"
 	dir := t.TempDir()
 	for _, downloaded := range []string{moduleCache + "/go1.26.0", moduleCache + "/go1.27.0"} {
-		link, err := outsideModuleCache(downloaded, moduleCache, dir)
+		link, err := linkOutsideModuleCache(downloaded, moduleCache, dir)
 
 		require.NoError(t, err)
 		assert.Equal(t, dir, filepath.Dir(link))

@@ -12,11 +12,17 @@ import (
 	"strings"
 )
 
-// This file finds the Go toolchain whose files the overlay replaces, checks that the edits support it, and runs it.
+// This file finds the Go toolchain, checks that this command supports it, and runs it.
+//
+// The edits (edits.go) make Go's runtime draw its random choices from a seed, and the overlay tells the go command to
+// compile the edited copies in place of the toolchain's own files.
 
-// findGo returns the release and the root folder of the toolchain that the go command uses. It fails if the edits do not
-// support that release. It also creates dir, the overlay's folder, in which outsideModuleCache may put a link.
-func findGo(dir string) (release, goroot string, err error) {
+// prepareToolchain makes the go command's toolchain ready for an overlay, and returns its release and its root folder.
+// It fails if the edits do not support that release.
+//
+// It creates dir, the overlay's folder. If the toolchain is in the module cache, it also creates a link to the
+// toolchain in dir, and returns that link as the root folder.
+func prepareToolchain(dir string) (release, goroot string, err error) {
 	settings, err := runGo(nil, "env", "GOVERSION", "GOROOT", "GOMODCACHE")
 	if err != nil {
 		return "", "", err
@@ -29,7 +35,7 @@ func findGo(dir string) (release, goroot string, err error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", "", err
 	}
-	goroot, err = outsideModuleCache(goroot, moduleCache, dir)
+	goroot, err = linkOutsideModuleCache(goroot, moduleCache, dir)
 	return releaseOf(version), goroot, err
 }
 
@@ -47,9 +53,9 @@ func checkSupported(version string) error {
 	return nil
 }
 
-// outsideModuleCache returns a path to goroot that an overlay may name. The go command keeps a downloaded toolchain
+// linkOutsideModuleCache returns a path to goroot that an overlay may name. The go command keeps a downloaded toolchain
 // in the module cache, and rejects an overlay for any path there, so such a toolchain gets a symbolic link in dir.
-func outsideModuleCache(goroot, moduleCache, dir string) (string, error) {
+func linkOutsideModuleCache(goroot, moduleCache, dir string) (string, error) {
 	cachePrefix := filepath.Clean(moduleCache) + string(filepath.Separator)
 	if !strings.HasPrefix(goroot, cachePrefix) {
 		return goroot, nil
@@ -59,7 +65,8 @@ func outsideModuleCache(goroot, moduleCache, dir string) (string, error) {
 	if err := os.RemoveAll(link); err != nil {
 		return "", err
 	}
-	return link, os.Symlink(goroot, link)
+	err := os.Symlink(goroot, link)
+	return link, err
 }
 
 // runGo runs the go command with further environment variables, and returns its output.

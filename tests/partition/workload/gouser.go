@@ -43,7 +43,7 @@ func (u goUser) read(key string) *model.Read {
 		return nil
 	}
 	read := &model.Read{Op: op, Guarantee: history.Linearizability, Entries: []model.Entry{found}}
-	recordRead(u.Env, u.gen, read)
+	addReadToHistory(u.Env, u.gen, read)
 	return read
 }
 
@@ -94,7 +94,7 @@ func (u goUser) recordScan(read *model.Read, entries []client.Entry) {
 	for _, e := range entries {
 		read.Add(entryOf(e))
 	}
-	recordRead(u.Env, u.gen, read)
+	addReadToHistory(u.Env, u.gen, read)
 }
 
 // write sends the actions with Txn. While the faults last, it uses Update for half of the writes.
@@ -115,13 +115,13 @@ func (u goUser) write(actions []model.Action) history.Outcome {
 	w := model.Write{Op: op, Guarantee: history.ExactlyOnce, Actions: actions, Index: result.Index}
 	problem, isClientError := errors.AsType[*client.Error](err)
 	if isClientError && errors.Is(problem, client.ErrConditionFailed) {
-		recordConflict(u.Env, u.gen, w, model.IndexOnly(problem.Key, problem.Index))
+		addConflictToHistory(u.Env, u.gen, w, model.IndexOnly(problem.Key, problem.Index))
 		return op.Outcome
 	}
 	if err != nil {
 		w.Text += fmt.Sprintf(", which returned %q", err)
 	}
-	recordWrite(u.Env, w)
+	addWriteToHistory(u.Env, w)
 	return op.Outcome
 }
 

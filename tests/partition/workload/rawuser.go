@@ -4,9 +4,11 @@ package workload
 //
 // The API has several forms for most requests, and the user picks among them at random.
 //
-// The responses also show when each node is available. So besides recording a result for the model, the user passes
-// each response to its HTTPClient: Chart draws it in the report, and RecordRead and RecordWrite feed the checkers of
-// progress and status.
+// Each response goes to up to three places:
+//
+//   - addReadToHistory and addWriteToHistory keep its contents for the model.
+//   - RecordRead and RecordWrite tell the checkers of progress and status whether the node was available.
+//   - Chart draws it in the report.
 
 import (
 	"encoding/json"
@@ -67,7 +69,7 @@ func (u rawUser) get(key string) {
 	if resp.Status == http.StatusNotModified {
 		resp.Text += ", not modified"
 	}
-	recordRead(u.Env, u.gen, &model.Read{
+	addReadToHistory(u.Env, u.gen, &model.Read{
 		Op:        resp.Op,
 		Guarantee: history.Linearizability,
 		Entries:   []model.Entry{entry},
@@ -104,7 +106,7 @@ func (u rawUser) drawGetRequest(key string) getRequest {
 	return req
 }
 
-// parseGetResponse returns what a response says about the key. If the response is wrong whatever the key's state is,
+// parseGetResponse returns what a response says about the key. If no state of the key could explain the response,
 // parseGetResponse reports a violation and returns false.
 func (u rawUser) parseGetResponse(req getRequest, resp run.Response) (entry model.Entry, isValid bool) {
 	entry = model.Entry{
@@ -151,7 +153,8 @@ func (u rawUser) renew(key string) {
 // scan reads one page, and returns the read that it has recorded. It returns nil if it got no whole page.
 func (u rawUser) scan(q model.Query) *model.Read {
 	path := scanPath(q)
-	isStale := u.Running() && run.OneIn(8) // The final scans, after the faults, must be linearizable.
+	areFaultsOngoing := u.Running()
+	isStale := areFaultsOngoing && run.OneIn(8) // The final scans, after the faults, must be linearizable.
 	if isStale {
 		path += "&consistency=stale"
 	}
@@ -170,7 +173,7 @@ func (u rawUser) scan(q model.Query) *model.Read {
 		u.Violate(verdict.WrongResult, history.Linearizability, summary, page.Describe(""))
 		return nil
 	}
-	recordRead(u.Env, u.gen, page)
+	addReadToHistory(u.Env, u.gen, page)
 	return page
 }
 
@@ -182,11 +185,12 @@ func (u rawUser) write(actions []model.Action) history.Outcome {
 	w := model.Write{Guarantee: history.Linearizability, Actions: actions}
 	first := actions[0]
 	header := http.Header{}
-	// Some writes share an idempotency key. Their values differ, so the cluster must not take them for retries.
+	// Some writes share an idempotency key. Every nonempty value from the generator is unique, so these writes differ,
+	// and the cluster must not take them for retries.
 	hasUniqueValue := first.Value != ""
 	checksRetries := u.World.Runs(history.ExactlyOnce)
-	sharesKey := hasUniqueValue && checksRetries && run.OneIn(8)
-	if sharesKey {
+	sharesIdempotencyKey := hasUniqueValue && checksRetries && run.OneIn(8)
+	if sharesIdempotencyKey {
 		header = http.Header{run.IdempotencyHeader: {"reused"}}
 	}
 
@@ -242,13 +246,14 @@ func (u rawUser) recordResponse(w model.Write, resp run.Response) {
 	case resp.Status == http.StatusPreconditionFailed:
 		// The error names a key and its index in the same fields as a line of a scan.
 		var problem jsonLine
-		_ = json.Unmarshal([]byte(resp.Body), &problem) // Malformed JSON yields no key, which recordConflict rejects.
-		recordConflict(u.Env, u.gen, w, model.IndexOnly(problem.Key, problem.Index))
+		// Malformed JSON yields no key, which addConflictToHistory reports as a violation.
+		_ = json.Unmarshal([]byte(resp.Body), &problem)
+		addConflictToHistory(u.Env, u.gen, w, model.IndexOnly(problem.Key, problem.Index))
 		return
 	case resp.Outcome == history.Succeeded:
 		w.Index = resp.Number("Dbdb-Index")
 	case resp.Status != noResponse:
 		w.Text += fmt.Sprintf(", which got %d %s", resp.Status, resp.Code())
 	}
-	recordWrite(u.Env, w)
+	addWriteToHistory(u.Env, w)
 }

@@ -12,17 +12,17 @@ import (
 	"dbdb/tests/verdict"
 )
 
-// recordRead adds a read to the history, and counts it as checked. It also tells the user's generator the indexes in
-// the read, from which the generator draws the conditions of later writes.
-func recordRead(env *run.Env, gen *generator, read *model.Read) {
+// addReadToHistory adds a read, and counts it as checked. It also tells the user's generator the indexes in the read,
+// from which the generator draws the conditions of later writes.
+func addReadToHistory(env *run.Env, gen *generator, read *model.Read) {
 	gen.remember(read.Entries)
 	env.Checked(read.Guarantee, 1)
 	env.Recorded.AddView(read)
 }
 
-// recordWrite adds a write to the history. An acknowledged write counts as checked, and must have a log index, because
+// addWriteToHistory adds a write. An acknowledged write counts as checked, and must have a log index, because
 // the model orders the writes by their indexes.
-func recordWrite(env *run.Env, w model.Write) {
+func addWriteToHistory(env *run.Env, w model.Write) {
 	if w.Outcome == history.Succeeded {
 		if w.Index == 0 {
 			env.Violate(verdict.WrongResult, w.Guarantee, "a write was acknowledged without its index", w.Describe(""))
@@ -32,13 +32,13 @@ func recordWrite(env *run.Env, w model.Write) {
 	env.Recorded.AddWrite(w)
 }
 
-// recordConflict adds a write to the history that was rejected because a condition failed. Such a response names a key
+// addConflictToHistory adds a write that was rejected because a condition failed. Such a response names a key
 // and that key's actual index, so it also counts as a read. The write must have expected another index for that key.
-func recordConflict(env *run.Env, gen *generator, w model.Write, actual model.Entry) {
+func addConflictToHistory(env *run.Env, gen *generator, w model.Write, actual model.Entry) {
 	w.Outcome = history.Failed
 	w.Text += ", whose condition failed"
 	read := &model.Read{Op: w.Op, Guarantee: w.Guarantee, Entries: []model.Entry{actual}}
-	recordRead(env, gen, read)
+	addReadToHistory(env, gen, read)
 
 	expectsOtherIndex := func(a model.Action) bool {
 		return a.Key == actual.Key && a.Condition != nil && *a.Condition != actual.Index

@@ -33,6 +33,9 @@ var errAbandoned = errors.New("the function abandons its transaction")
 func (u goUser) update(actions []model.Action) history.Outcome {
 	t := u.planTransaction(actions)
 	op, err := u.call("Update", func(ctx context.Context) error { return u.client.Update(ctx, t.attempt) })
+	if len(t.attempts) == 0 {
+		return op.Outcome // Update has not called its function, so there is nothing to record.
+	}
 
 	lastAttempt := u.recordAttempts(op, t.attempts, err)
 	isCommitted := err == nil
@@ -41,7 +44,8 @@ func (u goUser) update(actions []model.Action) history.Outcome {
 	isAbandoned := err == errAbandoned
 	if isCommitted || isAbandoned {
 		readsOp := op.As("the reads of %s", lastAttempt.Text)
-		recordRead(u.Env, u.gen, &model.Read{Op: readsOp, Guarantee: history.Atomicity, Entries: t.lastReads})
+		reads := &model.Read{Op: readsOp, Guarantee: history.Atomicity, Entries: t.lastReads}
+		addReadToHistory(u.Env, u.gen, reads)
 	}
 	if isCommitted {
 		u.checkReceipt(lastAttempt)
@@ -138,7 +142,8 @@ func (u goUser) readInTransaction(tx *client.Tx, key string) (model.Entry, error
 		return model.Entry{}, err
 	}
 	op := history.Op{Client: u.String(), Text: "Tx.Get", Call: called, Return: u.Now(), Outcome: history.Succeeded}
-	recordRead(u.Env, u.gen, &model.Read{Op: op, Guarantee: history.Linearizability, Entries: []model.Entry{found}})
+	read := &model.Read{Op: op, Guarantee: history.Linearizability, Entries: []model.Entry{found}}
+	addReadToHistory(u.Env, u.gen, read)
 	return found, nil
 }
 
@@ -153,9 +158,9 @@ func (u goUser) checkOwnWrite(tx *client.Tx, a model.Action) {
 	}
 }
 
-// recordAttempts records the attempts of an Update that returned err, and returns the last attempt. Update always makes
-// at least one attempt. The last attempt has the outcome of the whole call. The earlier attempts count as failed, so
-// the model objects if they took effect.
+// recordAttempts records the attempts of an Update that returned err, and returns the last attempt. There must be at
+// least one attempt. The last attempt has the outcome of the whole call. The earlier attempts count as failed, so the
+// model objects if they took effect.
 func (u goUser) recordAttempts(op history.Op, attempts [][]model.Action, err error) model.Write {
 	repeated := op.As("Update, in an attempt that it repeated")
 	repeated.Outcome = history.Failed
@@ -175,7 +180,7 @@ func (u goUser) checkReceipt(committed model.Write) {
 	receipt := committed.Actions[0]
 	read := u.read(receipt.Key)
 	if read == nil {
-		return // A fault has failed the read.
+		return // The read has failed, so it shows nothing.
 	}
 	if read.Entries[0].Value != receipt.Value {
 		u.Violate(verdict.WrongResult, history.ExactlyOnce, "an acknowledged Update was lost",

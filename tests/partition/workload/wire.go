@@ -57,8 +57,8 @@ func scanPath(q model.Query) string {
 // etag returns the ETag of a key that has this index.
 func etag(index uint64) string { return fmt.Sprintf(`"%d"`, index) }
 
-// failingCondition returns a header that expects index 1. No key has that index, because a log never begins with a
-// client's write: a new leader first appends a no-op.
+// failingCondition returns a header that expects index 1. No key has that index, because entry 1 of a log is the
+// cluster's first configuration.
 func failingCondition() http.Header { return http.Header{"If-Match": {etag(1)}} }
 
 // transactionJSON returns the body with which POST /apply performs all of the actions, or none.
