@@ -11,57 +11,77 @@ import (
 // and evicts the others. The floor is the index of the newest execution that it has evicted. A write
 // may carry a position, which is an index that was committed before its first attempt. If the position
 // is below the floor, the store may have executed and forgotten the write, so it must reject the write.
+// Without a position, the store cannot tell a forgotten write from a new write, and executes it again.
+//
+// A write's ordinal is the number of its latest execution among all keyed executions, from 1. The
+// ordinal is 0 if the write was never executed.
 
 // trackKeyedResult checks the result of the keyed write at index i, and records the write's execution
 // if there was one. The argument before is the state of the write's key before index i.
 //
 // It runs once per entry, in log order, except for entries that a session has already rejected or
-// deduplicated. It derives the expected result from its own list of executions, and shares no code
-// with the store.
+// deduplicated.
 func (cs *clients) trackKeyedResult(op *operation, i raft.Index, before keyState, result kvstore.Result) {
 	write := op.keyed
-	marks := cs.w.marks // The marks only count which cases a run has reached.
-	evicted := max(0, len(cs.keyed.executions)-cs.w.profile.rememberedKeyed)
-	var floor raft.Index
-	if evicted > 0 {
-		floor = cs.keyed.executions[evicted-1]
-	}
 	executed := !result.Replayed && result.Outcome != kvstore.StalePosition
-	executedBefore := write.ordinal > 0
-	if executed && executedBefore && write.request.HasPosition {
+	if executed && write.wasExecuted() && write.request.HasPosition {
 		fail(oncePerKey, "%s is executed at %d with %v, and again at %d with %v",
-			write.name, write.index, write.result, i, result)
+			write.name, write.index, write.executedResult, i, result)
 	}
-
-	want := kvstore.Result{Outcome: kvstore.Done, Index: i}
-	remembered := write.ordinal > evicted // The store evicts executions in their order.
-	switch {
-	case remembered:
-		want = write.result
-		want.Replayed = true
-		marks.hit(markReplayed)
-		if want.Outcome == kvstore.ConditionFailed {
-			marks.hit(markReplayedFailure)
-		}
-	case write.request.HasPosition && write.request.Position < floor:
-		want = kvstore.Result{Outcome: kvstore.StalePosition}
-		if executedBefore {
-			marks.hit(markStaleAfterEviction)
-		}
-	case !op.conditionHolds(before):
-		want = kvstore.Result{Outcome: kvstore.ConditionFailed, Index: before.index}
-	}
+	want := cs.expectedKeyedResult(op, i, before)
 	if result != want {
 		fail(keyedResult, "%s has the result %v at %d instead of %v; the floor is %d",
-			write.name, result, i, want, floor)
+			write.name, result, i, want, cs.keyedFloor())
 	}
-
 	if executed {
 		cs.keyed.executions = append(cs.keyed.executions, i)
 		write.index = i
 		write.ordinal = len(cs.keyed.executions)
-		write.result = result
+		write.executedResult = result
 	}
+}
+
+func (write *keyedWrite) wasExecuted() bool { return write.ordinal > 0 }
+
+// expectedKeyedResult returns the result that the store must give the keyed write at index i. It derives
+// the result from the simulator's own list of executions, and shares no code with the store.
+func (cs *clients) expectedKeyedResult(op *operation, i raft.Index, before keyState) kvstore.Result {
+	write := op.keyed
+	marks := cs.w.marks // The marks only count which cases a run has reached.
+	remembered := write.ordinal > cs.evictedExecutions()
+	switch {
+	case remembered:
+		replay := write.executedResult
+		replay.Replayed = true
+		marks.hit(markReplayed)
+		if replay.Outcome == kvstore.ConditionFailed {
+			marks.hit(markReplayedFailure)
+		}
+		return replay
+	case write.request.HasPosition && write.request.Position < cs.keyedFloor():
+		if write.wasExecuted() {
+			marks.hit(markStaleAfterEviction)
+		}
+		return kvstore.Result{Outcome: kvstore.StalePosition}
+	case !op.conditionHolds(before):
+		return kvstore.Result{Outcome: kvstore.ConditionFailed, Index: before.index}
+	default:
+		return kvstore.Result{Outcome: kvstore.Done, Index: i}
+	}
+}
+
+// evictedExecutions returns how many executions the store must have evicted. It evicts the oldest first.
+func (cs *clients) evictedExecutions() int {
+	return max(0, len(cs.keyed.executions)-cs.w.profile.rememberedKeyed)
+}
+
+// keyedFloor returns the index of the newest evicted execution, or 0 if there is none.
+func (cs *clients) keyedFloor() raft.Index {
+	evicted := cs.evictedExecutions()
+	if evicted == 0 {
+		return 0
+	}
+	return cs.keyed.executions[evicted-1]
 }
 
 // checkKeyedLinearizable checks that all attempts of a write with a position act as one linearizable
@@ -70,15 +90,16 @@ func (cs *clients) trackKeyedResult(op *operation, i raft.Index, before keyState
 // may be executed at any later time, or never.
 func (cs *clients) checkKeyedLinearizable() {
 	for _, write := range cs.keyed.writes {
-		outcomeUnknown := write.returnedAt == 0 || write.final.Outcome == kvstore.StalePosition
+		// StalePosition rejects only one attempt. An earlier attempt may have taken effect.
+		outcomeUnknown := write.returnedAt == 0 || write.clientResult.Outcome == kvstore.StalePosition
 		if !write.request.HasPosition || outcomeUnknown {
 			continue
 		}
 		commit := cs.commitAt(write.index)
 		executedInTime := commit != nil && write.calledAt <= commit.at && commit.at <= write.returnedAt
-		if !executedInTime || write.final != write.result {
+		if !executedInTime || write.clientResult != write.executedResult {
 			fail(linearizability, "%s ends in %v, which its execution at %d with %v does not explain",
-				write.name, write.final, write.index, write.result)
+				write.name, write.clientResult, write.index, write.executedResult)
 		}
 	}
 }
@@ -93,7 +114,8 @@ func (n *node) countKeyedResult(write *keyedWrite, result kvstore.Result) {
 			n.w.marks.hit(markReplayedAfterInstall)
 		}
 	}
-	if n.w.profile.raiseEvery > 0 {
+	// In a run with mixed versions, clients send keyed writes only after the upgrade.
+	if n.w.profile.hasMixedVersions() {
 		n.w.marks.hit(markKeyedAfterUpgrade)
 	}
 }

@@ -5,7 +5,8 @@ import "dbdb/raft"
 // This file checks the messages of Figure 2 as a server sends them. Persistent state must be "updated
 // on stable storage before responding to RPCs", or a crash could make a server take back its word.
 // So each check compares a message with n.diskModel.durable, the checker's model of the sender's disk.
-// These rules are internal: a script can turn them off to show what then goes wrong (see failInternal).
+// The rules about durability are internal: a script can turn them off to show what then goes wrong
+// (see failInternal).
 
 // checkRequestVote checks that a candidate requests votes only after its own vote is durable. A
 // pre-vote changes no persistent state, so it is exempt.

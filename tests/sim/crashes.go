@@ -131,18 +131,18 @@ func (n *node) mayCrash(at crashPoint) {
 	}
 }
 
-// cutPowerSoon arms a power cut with probability share/1000. The cut hits one of the next file
+// mayCutPowerWithin arms a power cut with probability share/1000. The cut hits one of the next file
 // operations, at most the given number of operations from now. The caller performs its operations,
 // and then calls crashIfPowerFailed.
-func (n *node) cutPowerSoon(share, operations int) {
+func (n *node) mayCutPowerWithin(operations, share int) {
 	w := n.w
 	if !w.faultsEnded && w.rand.perMille(share) {
 		n.disk.CutPower(1 + w.rand.IntN(operations))
 	}
 }
 
-// crashIfPowerFailed crashes the server and returns true if the power cut armed by cutPowerSoon has
-// happened. Otherwise it disarms the power cut.
+// crashIfPowerFailed crashes the server and returns true if the power cut armed by mayCutPowerWithin
+// has happened. Otherwise it disarms the power cut.
 func (n *node) crashIfPowerFailed(at crashPoint) bool {
 	const never = 0
 	n.disk.CutPower(never)

@@ -30,13 +30,13 @@ type keyedWrite struct {
 	// calledAt and returnedAt are the times of the first attempt and of the final result, on the
 	// clients' logical clock. While the client has no final result, returnedAt is 0.
 	calledAt, returnedAt int64
-	final                kvstore.Result
+	clientResult         kvstore.Result // the final result
 
 	// The remaining fields describe the write's latest execution. Only a write without a position
 	// may be executed more than once.
-	index   raft.Index
-	ordinal int // the execution's number among all keyed executions, from 1; 0 if never executed
-	result  kvstore.Result
+	index          raft.Index
+	ordinal        int // the execution's number among all keyed executions, from 1; 0 if never executed
+	executedResult kvstore.Result
 }
 
 const (
@@ -52,9 +52,8 @@ const (
 // versions, clients use no keys until a cluster version that supports them is committed.
 func (cs *clients) drawHasIdempotencyKey() bool {
 	p := &cs.w.profile
-	mixedVersions := p.raiseEvery != 0
 	raised := newestConfiguration(cs.w.checker.configurations).Version >= kvstore.IdempotencyVersion
-	if mixedVersions && !raised {
+	if p.hasMixedVersions() && !raised {
 		return false
 	}
 	return cs.w.rand.perMille(p.keyedShare)
@@ -129,7 +128,7 @@ func (cs *clients) sendKeyed(op operation, then func()) {
 func (write *keyedWrite) recordResult(op *operation) {
 	if write.returnedAt == 0 && op.result.Outcome != kvstore.UnknownSession {
 		write.returnedAt = op.returnedAt
-		write.final = op.result
-		write.final.Replayed = false // A replay must equal the original result in all else.
+		write.clientResult = op.result
+		write.clientResult.Replayed = false // A replay must equal the original result in all else.
 	}
 }

@@ -85,7 +85,7 @@ func (q *jobQueue) runTurn(j job) {
 		q.operationsLeft = 1 + w.rand.IntN(maxOperations)
 	}
 	disarm := n.failFileOperation()
-	n.cutPowerSoon(w.profile.powerCutShare, q.operationsLeft)
+	n.mayCutPowerWithin(q.operationsLeft, w.profile.powerCutShare)
 
 	// The disk calls this hook before a file operation, from inside the job's coroutine.
 	n.disk.Before = func() {

@@ -61,17 +61,33 @@ func (l *logWriter) scheduleWrite() {
 	w.scheduleInGeneration(w.rand.between(0, w.profile.writeDelay), l.n, l.write)
 }
 
-// snapshotSwitchOperations is roughly how many file operations it takes to make a new snapshot the
-// current snapshot. The WAL does that when it writes a Save that has a snapshot.
-const snapshotSwitchOperations = 14
-
-// switchPowerCutFactor is how much more likely a power cut is during that switch than in other work
-// on snapshot files.
-const switchPowerCutFactor = 3
-
 // write writes all queued Saves to the WAL as one batch, and schedules their sync. The server may
-// crash during the write, or right after it.
+// crash right after the write, or during the write of a snapshot.
 func (l *logWriter) write() {
+	w := l.n.w
+	saves := l.beginBatch()
+	hasSnapshot := slices.ContainsFunc(saves, func(s raft.Save) bool { return s.Snapshot.Index > 0 })
+	var err error
+	if hasSnapshot {
+		err = l.writeWithSnapshot(saves)
+	} else {
+		err = l.writeToWAL(saves)
+	}
+	if !l.n.up {
+		return // The power has failed in writeWithSnapshot.
+	}
+	if err != nil {
+		l.reportDiskError(err)
+		return
+	}
+	l.scheduleSync()
+	if w.rand.perMille(w.profile.crashPointShare) {
+		l.n.crash(crashAfterWrite)
+	}
+}
+
+// beginBatch makes the queued Saves the current batch, traces the batch and returns its Saves.
+func (l *logWriter) beginBatch() []raft.Save {
 	w := l.n.w
 	l.batch, l.queue = l.queue, nil
 	if len(l.batch) > 1 {
@@ -83,31 +99,41 @@ func (l *logWriter) write() {
 	}
 	w.recorder.write("write %v", l.n)
 	w.traceDetail("writes Saves", l.n, saves[0].Seq, saves[len(saves)-1].Seq)
+	return saves
+}
 
-	hasSnapshot := slices.ContainsFunc(saves, func(s raft.Save) bool { return s.Snapshot.Index > 0 })
-	segmentsBefore := 0
-	if hasSnapshot {
-		l.n.cutPowerSoon(switchPowerCutFactor*w.profile.powerCutShare, snapshotSwitchOperations)
-		segmentsBefore = len(l.n.logFiles())
-	}
+// writeToWAL writes Saves without syncing them. The replica measures how long its disk completes no
+// work, so that a leader with a hung disk can step down. As in package raft/node, a finished write
+// counts as work, so the wait for the sync starts here.
+func (l *logWriter) writeToWAL(saves []raft.Save) error {
 	err := l.n.dir.Log().Write(saves...)
-	l.n.replica.DiskProgressed() // As in package raft/node, a sync is timed from the end of its write.
+	l.n.replica.DiskProgressed()
+	return err
+}
+
+// writeWithSnapshot is like writeToWAL, for a batch that has a snapshot. The WAL then switches to the
+// new snapshot, which takes several file operations. The power may fail during any of them, which
+// crashes the server.
+func (l *logWriter) writeWithSnapshot(saves []raft.Save) error {
+	const (
+		operationsInSwitch = 14 // roughly how many file operations the switch takes
+		powerCutFactor     = 3  // how much more likely a power cut is than in other work on snapshot files
+	)
+	w := l.n.w
+	cutsPerMille := powerCutFactor * w.profile.powerCutShare
+	l.n.mayCutPowerWithin(operationsInSwitch, cutsPerMille)
+	segmentsBefore := len(l.n.logFiles())
+
+	err := l.writeToWAL(saves)
+
 	crashed := l.n.crashIfPowerFailed(crashInSwitch)
-	if crashed {
+	switch {
+	case crashed:
 		w.marks.hit(markCutInSwitch)
-		return
-	}
-	if err != nil {
-		l.fail(err)
-		return
-	}
-	if hasSnapshot && len(l.n.logFiles()) < segmentsBefore {
+	case err == nil && len(l.n.logFiles()) < segmentsBefore:
 		w.marks.hit(markSegmentsRemoved)
 	}
-	l.scheduleSync()
-	if w.rand.perMille(w.profile.crashPointShare) {
-		l.n.crash(crashAfterWrite)
-	}
+	return err
 }
 
 // scheduleSync schedules the sync of the current batch. It may be called again for the same batch
@@ -130,7 +156,7 @@ func (l *logWriter) sync() {
 	l.syncs++
 	err := l.n.dir.Log().Sync()
 	if err != nil {
-		l.fail(err)
+		l.reportDiskError(err)
 		return
 	}
 	w.recorder.write("sync %v", l.n)
@@ -194,15 +220,17 @@ func (l *logWriter) writeIdleMark() {
 	}
 	err := l.n.dir.Log().MarkIdle()
 	if err != nil {
+		// An idle mark belongs to no Save, so no callback can pass the error to the replica, as in
+		// reportDiskError. The simulator ends the process itself.
 		l.n.w.checker.checkWALError(l.n, err)
 		l.n.process.diskError = err
 		l.n.finishStep()
 	}
 }
 
-// fail reports a disk error to the replica, and checks that the process then ends. It must end,
-// because the contents of the disk are unknown after a failed sync.
-func (l *logWriter) fail(err error) {
+// reportDiskError passes the error of the current batch to the replica, and checks that the process
+// then ends. It must end, because the contents of the disk are unknown after a failed sync.
+func (l *logWriter) reportDiskError(err error) {
 	l.n.w.checker.checkWALError(l.n, err)
 	l.n.w.marks.hit(markDiskFailed)
 	oldest := l.batch[0]
@@ -226,7 +254,7 @@ func (n *node) diskLatency() int64 {
 		mean = max(mean, p.slowSyncMean)
 	}
 	latency := p.diskMin + n.w.rand.exponential(mean)
-	hasFastHardware := n.place < p.fastDisks
+	hasFastHardware := n.place < p.fastDisks // The first fastDisks servers have fast hardware.
 	if hasFastHardware {
 		return latency
 	}

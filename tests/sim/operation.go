@@ -10,8 +10,8 @@ import (
 //
 // The life of an operation has two ends, which may come in either order. The server responds at most
 // once, and never if it crashes first. The client stops waiting exactly once, at the response or at its
-// timeout, and then knows the operation's outcome as well as it ever will. A response that comes after
-// the timeout is still checked, but the client learns nothing from it.
+// timeout. A response that comes after the timeout is still checked, but the client has gone on and does
+// not act on it. A late rejection still sets the operation's outcome.
 
 // operation is one request from a client to a server. A retry is a new operation.
 type operation struct {
@@ -46,7 +46,7 @@ type operation struct {
 	serverSaidUnknown bool           // whether the response was raft.ErrOutcomeUnknown
 	result            kvstore.Result // the decoded result of a write
 
-	// These fields say what the client knows.
+	// These fields say what the client knows, except that a late rejection also sets outcome.
 	waitEnded bool
 	outcome   outcome
 	rawResult *replica.Result // the undecoded result of a write, if it arrived in time
@@ -65,7 +65,7 @@ const (
 	opRenew // restarts the TTL of a key, without a log entry
 )
 
-// outcome is what a client knows about the effect of its operation.
+// outcome is what is known about the effect of an operation.
 type outcome uint8
 
 const (

@@ -7,10 +7,9 @@ import "slices"
 // operator wants.
 //
 // The operator first changes what it wants (node.wanted), and then sends a request. That request may
-// fail, so reconcileMembers keeps sending requests until the cluster agrees. The argument at is the
-// server that receives a request.
+// fail, so reconcileMembers keeps sending requests until the cluster agrees.
 
-// The operator sometimes sends a needless or misdirected request. The odds are just choices.
+// The operator sometimes sends a needless or misdirected request. These constants say how rarely.
 const (
 	addMemberAgainOneIn = 20 // reconcileMembers has nothing to do, and adds a member again
 	askAnyServerOneIn   = 10 // a request goes to a random server instead of the leader
@@ -34,8 +33,8 @@ func (w *world) beginReconciling() {
 // reconcileMembers runs periodically. It compares the leader's configuration with the servers that
 // the operator wants, and requests one missing change.
 func (w *world) reconcileMembers() {
-	if w.survivors != nil {
-		return // If only a quorum recovers, a change could leave the cluster without a quorum.
+	if w.onlyQuorumRecovers() {
+		return // A change could leave the cluster without a quorum.
 	}
 	w.schedule(w.rand.between(10, 100)*millisecond, w.reconcileMembers)
 	w.replaceUnrecoverable()
@@ -60,104 +59,138 @@ func (w *world) reconcileMembers() {
 	}
 }
 
+// onlyQuorumRecovers reports whether the run is in a recovery phase in which only a chosen quorum of
+// the servers is healthy (see survivors.go).
+func (w *world) onlyQuorumRecovers() bool { return w.survivors != nil }
+
 // replaceUnrecoverable replaces each server that can never start again, once its removal is
 // committed.
 func (w *world) replaceUnrecoverable() {
 	for _, n := range w.nodes {
 		if n.unrecoverable && !n.wiped && !w.checker.isMember(n.id) {
 			w.marks.hit(markCorruptedReplaced)
-			w.wipe(n)
+			w.wipeIfAllowed(n)
 		}
 	}
 }
 
-// changeMembers sends up to three random requests at once to one server, usually the leader.
+// changeMembers takes up to three random actions at once. All their requests go to one server, which
+// is usually the leader.
 func (w *world) changeMembers() {
 	n := w.leader()
 	if n == nil || w.rand.oneIn(askAnyServerOneIn) {
 		n = w.anyNode()
 	}
-	requests := drawFrom(w.rand, 1, 1, 1, 2, 3) // A single request is the most likely.
-	for range requests {
+	actions := drawFrom(w.rand, 1, 1, 1, 2, 3) // A single action is the most likely.
+	for range actions {
 		if n.up {
-			w.changeOnce(n)
+			w.takeRandomAction(n)
 		}
 	}
 }
 
-// changeOnce sends one random request to the server at.
-func (w *world) changeOnce(at *node) {
-	// One server must remain, and a run with corruption needs all its healthy servers (see mayCorrupt).
-	mayRemove := len(w.wantedNodes()) > 1 && w.profile.maxCorrupted == 0
-	hasSpare := len(w.nodes) < w.profile.maxNodes()
-	percentile := w.rand.IntN(100)
-	switch {
-	case percentile < 20:
-		w.requestTransfer(at)
-	case percentile < 25:
-		w.removeUnknownServer(at)
-	case percentile < 50:
-		w.addRemovedServer(at)
-	case percentile < 65:
-		if mayRemove && hasSpare {
-			w.replaceRandomMember(at)
+// takeRandomAction draws one of the operator's actions, which sends its requests to receiver. An action
+// that is not possible at the moment sends nothing.
+func (w *world) takeRandomAction(receiver *node) {
+	actions := []struct {
+		percent int // The percentages add up to 100.
+		take    func(receiver *node)
+	}{
+		{percent: 20, take: w.requestTransfer},
+		{percent: 5, take: w.removeUnknownServer},
+		{percent: 25, take: w.addRemovedServer},
+		{percent: 15, take: w.replaceRandomMember},
+		{percent: 35, take: w.removeRandomMember},
+	}
+	draw := w.rand.IntN(100)
+	for _, action := range actions {
+		if draw < action.percent {
+			action.take(receiver)
+			return
 		}
-	case mayRemove:
-		w.removeRandomMember(at)
+		draw -= action.percent
 	}
 }
+
+// canRemoveMember reports whether the operator may remove a member. One server must remain, and a run
+// with corruption needs all its healthy servers (see mayCorrupt).
+func (w *world) canRemoveMember() bool {
+	return len(w.wantedNodes()) > 1 && w.profile.maxCorrupted == 0
+}
+
+// canCreateNode reports whether the run is still below its limit of servers. Wiped servers count too.
+func (w *world) canCreateNode() bool { return len(w.nodes) < w.profile.maxNodes() }
 
 // removeUnknownServer asks for the removal of a server that never existed, which must fail.
-func (w *world) removeUnknownServer(at *node) {
-	request := func(done func(error)) { at.replica.RemoveServer("unknown.1", done) }
-	w.sendOperatorRequest(at, request, func(err error) {
+func (w *world) removeUnknownServer(receiver *node) {
+	request := func(done func(error)) { receiver.replica.RemoveServer("unknown.1", done) }
+	w.sendOperatorRequest(receiver, request, func(err error) {
 		if err == nil {
-			fail(trueResults, "%v has removed a server that does not exist", at)
+			fail(trueResults, "%v has removed a server that does not exist", receiver)
 		}
 	})
 }
 
 // addRemovedServer lets a removed server rejoin with its old disk, if there is such a server.
-func (w *world) addRemovedServer(at *node) {
+func (w *world) addRemovedServer(receiver *node) {
 	removed := w.nodesWhere(func(n *node) bool { return !n.wanted && !n.wiped && !n.toBeReplaced })
 	if len(removed) == 0 {
 		return
 	}
 	n := drawFrom(w.rand, removed...)
 	n.wanted = true
-	w.requestAdd(at, n)
+	w.requestAdd(receiver, n)
 }
 
-// replaceRandomMember removes a member, whose machine onRemovalResult will then give to a new server.
-func (w *world) replaceRandomMember(at *node) {
+// replaceRandomMember removes a member, and marks it for replacement. Once the removal is committed,
+// onRemovalResult wipes the member's machine for a new server.
+func (w *world) replaceRandomMember(receiver *node) {
+	if !w.canRemoveMember() || !w.canCreateNode() {
+		return
+	}
 	n := drawFrom(w.rand, w.wantedNodes()...)
 	n.wanted = false
 	n.toBeReplaced = true
-	w.requestRemoval(at, n)
+	w.requestRemoval(receiver, n)
 }
 
 // removeRandomMember removes a member. It favors two hard cases: a server that is asked to remove
 // itself, and a request that is sent twice.
-func (w *world) removeRandomMember(at *node) {
+func (w *world) removeRandomMember(receiver *node) {
+	if !w.canRemoveMember() {
+		return
+	}
 	n := drawFrom(w.rand, w.wantedNodes()...)
-	if at.wanted && w.rand.oneIn(removeSelfOneIn) {
-		n = at
+	if receiver.wanted && w.rand.oneIn(removeSelfOneIn) {
+		n = receiver
 	}
 	n.wanted = false
-	w.requestRemoval(at, n)
-	if w.rand.oneIn(removeTwiceOneIn) && at.up {
-		w.requestRemoval(at, n)
+	w.requestRemoval(receiver, n)
+	if w.rand.oneIn(removeTwiceOneIn) && receiver.up {
+		w.requestRemoval(receiver, n)
 	}
 }
 
-// wipe erases the disk of a removed server, and starts a new server on its machine. The removal
-// must be committed first, because the cluster would otherwise lose a voter.
-func (w *world) wipe(n *node) {
-	// In the recovery phase, the operator replaces only servers that cannot start, and only if all
-	// servers are meant to recover.
-	allowed := !w.faultsEnded || (n.unrecoverable && w.survivors == nil)
-	hasSpare := len(w.nodes) != w.profile.maxNodes()
-	if n.wiped || !allowed || !hasSpare {
+// mayWipe reports whether the operator may replace the removed server n by a new server.
+func (w *world) mayWipe(n *node) bool {
+	switch {
+	case n.wiped: // A removal that was requested twice can succeed twice.
+		return false
+	case !w.canCreateNode():
+		return false
+	case w.faultsEnded:
+		// In the recovery phase, the operator replaces only servers that cannot start, and only if all
+		// servers are meant to recover.
+		return n.unrecoverable && !w.onlyQuorumRecovers()
+	default:
+		return true
+	}
+}
+
+// wipeIfAllowed erases the disk of a removed server and starts a new server on its machine, if mayWipe
+// allows it. The removal must be committed first, because the cluster would otherwise lose a voter.
+func (w *world) wipeIfAllowed(n *node) {
+	if !w.mayWipe(n) {
 		return
 	}
 	w.traceEvent("IS WIPED", n)

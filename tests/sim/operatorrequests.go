@@ -76,7 +76,7 @@ func (w *world) onRemovalResult(leader, n *node, err error) {
 		}
 		// A configuration that this leader does not know may have added n again.
 		if n.toBeReplaced && !w.checker.isMember(n.id) {
-			w.schedule(w.rand.between(0, 200)*millisecond, func() { w.wipe(n) })
+			w.schedule(w.rand.between(0, 200)*millisecond, func() { w.wipeIfAllowed(n) })
 		}
 	case !isExpectedError(err, raft.ErrLastVoter):
 		fail(trueResults, "removing %v ends in %v", n, err)

@@ -146,6 +146,9 @@ const noTrailingEntries = -1
 // The functions below share a pattern: oneIn decides whether the run has a fault at all, and a second
 // draw decides how strong the fault is. The odds and ranges are just choices, unless a comment gives a
 // reason. A value that drawFrom lists twice is twice as likely. Later draws may override earlier draws.
+//
+// Two checks depend on the ranges: recoveryTime allows for the longest callDeadline, and
+// checkTransferEnds allows for the longest maxFlushDelay.
 func drawProfile(r randomStream) profile {
 	p := profile{faultsEndAt: r.between(4, 15) * second}
 	p.nodes = drawFrom(r, 1, 2, 3, 3, 3, 3, 3, 4, 5, 5, 5, 5, 7)
@@ -399,6 +402,9 @@ func (p *profile) drawClients(r randomStream) {
 
 // electionTimeout returns the shortest election timeout, in virtual time.
 func (p *profile) electionTimeout() int64 { return int64(p.raft.ElectionTicks) * tickPeriod }
+
+// hasMixedVersions reports whether servers may run the old version until the cluster's version is raised.
+func (p *profile) hasMixedVersions() bool { return p.raiseEvery > 0 }
 
 // maxNodes returns the largest number of servers that a run can have, including replacements.
 func (p *profile) maxNodes() int { return p.nodes + p.spares + p.maxCorrupted }

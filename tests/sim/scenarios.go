@@ -6,8 +6,9 @@ import "dbdb/raft"
 // run's profile, and may inject faults of its own. It adds no checks, because the usual checks detect
 // the bugs that it provokes. Two scenarios have their own files: neededlearner.go and strandedreaders.go.
 //
-// The numbers in this file only make a situation likely, and no check depends on them. Times are in µs,
-// and shares are per mille. profile.go describes each field of the profile.
+// The numbers in this file are chosen to make a situation likely. A callDeadline must also stay within
+// what recoveryTime allows for old calls to time out. Times are in µs, and shares are per mille.
+// profile.go describes each field of the profile.
 
 // scenario is a deliberate combination of faults. A run has at most one scenario.
 type scenario uint8

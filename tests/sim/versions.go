@@ -25,7 +25,7 @@ const (
 // read a disk on which the cluster version has been raised.
 func (n *node) chooseVersion(disk raft.Restored) {
 	w := n.w
-	mixedVersions := w.profile.raiseEvery > 0 && !w.faultsEnded
+	mixedVersions := w.profile.hasMixedVersions() && !w.faultsEnded
 	mayRunOld := mixedVersions && !isRaised(disk.Snapshot.Configuration) && !hasRaise(disk.Entries)
 	const oldVersionOneIn = 3
 	n.runsOldVersion = mayRunOld && w.rand.oneIn(oldVersionOneIn)

@@ -21,7 +21,7 @@ import (
 // In a raft.Event, Term is the server's own term. The fields Index and Of identify the entry that the rule concerns,
 // which an account writes as index@term.
 
-// account returns the Event.Account of a rule, or "" if the rule's own text says enough.
+// account returns the account of a rule, for Event.Explanation. It returns "" if the rule's own text says enough.
 func (w *witness) account(e sim.StageEvent) string {
 	state := func() sim.ServerState { return w.stage.State(e.At.Number) }
 	cause := w.arrivals[e.At.Number] // If a message has triggered the rule, it is the latest arrival.

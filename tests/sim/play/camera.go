@@ -67,11 +67,11 @@ func (c *Camera) Serve(r Request) *Film {
 		f.Steps = append(f.Steps, step)
 	}
 	if len(f.Steps) == len(scenes) {
-		f.End = narrate(endComments).Note
+		f.ClosingNote = narrate(endComments).Note
 	}
 	if c.player.failed() {
 		failure := c.player.Stage.Failure()
-		f.Broken = &Verdict{Promise: failure.Check, Detail: firstLine(failure.Detail)}
+		f.Failure = &Verdict{Check: failure.Check, Detail: firstLine(failure.Detail)}
 	}
 	first := min(max(r.First, 0), len(f.Steps))
 	f.Steps = f.Steps[first:]
@@ -152,10 +152,10 @@ func (c *Camera) play(command string, ticksDone int) Step {
 	step := newStep(command, c.events)
 	step.Idle = isRun && len(c.events) == 0
 	if HadNoEffect(output) {
-		step.Answer = strings.TrimSpace(strings.TrimPrefix(output, errorPrefix))
+		step.Error = strings.TrimSpace(strings.TrimPrefix(output, errorPrefix))
 	}
 	if c.player.Stage != nil {
-		step.describe(c.player.Stage)
+		step.fillState(c.player.Stage)
 		if c.judgesClients {
 			step.Clients = c.player.Stage.JudgedClients()
 		}

@@ -81,7 +81,7 @@ func TestPlayOnBlamesNoLinearizableRead(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			film := new(Camera).PlayOn(strings.ReplaceAll(start+c.commands, "; ", "\n"))
 
-			require.Nil(t, film.Broken)
+			require.Nil(t, film.Failure)
 			clients := last(film.Steps).Clients
 			assert.Equal(t, c.wantRead, last(clients).Detail)
 			for _, client := range clients {

@@ -82,7 +82,7 @@ func TestImpossibleCommandsAreRefused(t *testing.T) {
 		"cluster 3; deliver nth=-1":      `"-1" is not a number up to 1048576`,
 	}
 	for script, want := range problems {
-		problem, _, _ := strings.Cut(lastStep(script).Answer, "; usage: ")
+		problem, _, _ := strings.Cut(lastStep(script).Error, "; usage: ")
 		assert.Equal(t, want, problem, script)
 	}
 }
@@ -101,7 +101,7 @@ func TestMistypedCommandChangesNothingAndShowsItsUsage(t *testing.T) {
 		steps := filmOf("cluster 3; timeout n1; " + line).Steps
 
 		before, after := steps[1], steps[2]
-		assert.Contains(t, after.Answer, "; usage: "+commandName(line), line)
+		assert.Contains(t, after.Error, "; usage: "+commandName(line), line)
 		assert.Empty(t, after.Events, line)
 		assert.Empty(t, after.Cuts, line)
 		assert.Equal(t, before.Servers, after.Servers, line)
@@ -118,7 +118,7 @@ func TestFilmSaysWhyACommandHadNoEffect(t *testing.T) {
 	for script, want := range answers {
 		steps := filmOf(script).Steps
 		require.Len(t, steps, len(strings.Split(script, "; ")), "each command has a step")
-		assert.Contains(t, last(steps).Answer, want)
+		assert.Contains(t, last(steps).Error, want)
 	}
 }
 

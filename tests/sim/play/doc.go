@@ -1,6 +1,14 @@
 // Package play runs Raft scenarios, which are written as scripts with one command per line. The
-// servers run on a sim.Stage, where nothing happens without a command. The directory tests/scripts
-// has many examples, with their output.
+// servers run on a sim.Stage, where nothing happens without a command. This script elects n1, and
+// commits a write. The command settle delivers the messages in flight, and all messages that they cause.
+//
+//	cluster 3
+//	timeout n1
+//	settle
+//	set n1 x=1
+//	settle
+//
+// The directory tests/scripts has many more examples, with their output.
 //
 // A script that fails a check can be shrunk to a short script, and drawn as a diagram. The package
 // also generates random scripts, and converts recorded runs of package sim into scripts:
@@ -10,13 +18,18 @@
 //
 // # Terms
 //
+//   - A rule says what a Raft server must do in some situation, as the rules in the paper's Figure 2 do.
+//     Package raft reports each raft.Rule that a server follows.
 //   - A check is an assertion of package sim. A promise is a check of a guarantee, such as Election
-//     Safety or linearizability. The other checks test rules inside a server.
+//     Safety or linearizability. The other checks test rules inside a server. In a film's JSON, the
+//     field "promise" names the failed check, whichever kind it is.
 //   - Recovery is an optional phase after a script's last command. All faults end, the servers run
 //     by themselves, and the cluster must become available again.
 //   - A film records the events and the resulting state for each command. The web UI in
 //     tests/study/playground draws films.
-//     A step is the part of a film that belongs to one command.
+//   - A step is the part of a film that belongs to one command.
+//   - A reason is a sentence in a film that says why a server made a decision, rejected a request or
+//     is waiting.
 //   - A schedule is a randomly generated script.
 //   - To shrink a failing script is to remove whatever its failure does not need.
 //

@@ -3,19 +3,19 @@ package play
 import "dbdb/tests/sim"
 
 // This file defines Film, the record of a script's run that the web UI in tests/study/playground receives
-// as JSON. A Camera (camera.go) records films.
+// as JSON. A Camera (camera.go) records films. The JSON tags are the names that the web UI uses.
 
 // Film is the record of a script's run, with one Step for each command that was executed.
 type Film struct {
-	Steps  []Step   `json:"steps"`
-	Broken *Verdict `json:"broken"`        // nil unless a step failed a check
-	End    string   `json:"end,omitempty"` // the narration after the last command
+	Steps       []Step   `json:"steps"`
+	Failure     *Verdict `json:"broken"`        // nil unless a step failed a check
+	ClosingNote string   `json:"end,omitempty"` // the narration after the last command
 }
 
 // Verdict describes a failed check.
 type Verdict struct {
-	Promise string `json:"promise"` // the name of the check
-	Detail  string `json:"detail"`
+	Check  string `json:"promise"` // the name of the check
+	Detail string `json:"detail"`
 	// Step is the index of the step that failed the check. Only Camera.PlayOn sets it, because any other film
 	// ends with the failing step.
 	Step int `json:"step,omitempty"`
@@ -26,36 +26,41 @@ type Step struct {
 	Command   string            `json:"cmd"`
 	Narration                   // from the comments above the command
 	Quiet     bool              `json:"quiet,omitempty"`  // whether the web UI skips the step, because it is only setup
-	Answer    string            `json:"answer,omitempty"` // why the command had no effect, or ""
+	Error     string            `json:"answer,omitempty"` // why the command had no effect, or ""
 	Clock     int               `json:"clock"`            // the ticks that "run" commands have let pass so far
 	Idle      bool              `json:"idle,omitempty"`   // whether time passed without a decision by any server
 	Events    []Event           `json:"events"`
 	Servers   []sim.ServerState `json:"servers"`
 	Clients   []sim.ClientState `json:"clients"`
 	Headline  []string          `json:"headline"` // whether the cluster can commit, and why (see headline.go)
-	Way       []Message         `json:"way"`      // the messages in flight
-	Cuts      [][2]int          `json:"cuts"`     // the blocked links, each as sender and receiver
-	Why       []string          `json:"why"`      // why servers rejected a request or are waiting (see why.go)
-	Moves     []Move            `json:"moves"`    // the commands that the user can choose next
+	InFlight  []Message         `json:"way"`
+	Cuts      [][2]int          `json:"cuts"`  // the blocked links, each as sender and receiver
+	Why       []string          `json:"why"`   // why servers rejected a request or are waiting (see why.go)
+	Moves     []Move            `json:"moves"` // the commands that the user can choose next
 }
 
-// Event is the JSON form of a sim.StageEvent, which documents the fields.
+// Event is one thing that happened during a step. It is the JSON form of a sim.StageEvent.
 type Event struct {
-	Kind   string `json:"k"`
-	At     int    `json:"at,omitempty"`    // the number of the server at which the event happened
-	Peer   int    `json:"to,omitempty"`    // the number of the other server, such as the receiver of a sent message
-	ID     int    `json:"id,omitempty"`    // the ID of the message
-	About  int    `json:"about,omitempty"` // the ID of the request, if the message is a reply
-	Label  string `json:"label,omitempty"` // the type of the message
-	Text   string `json:"text"`
-	Rule   string `json:"rule,omitempty"`  // the raft.Rule that the server has followed
-	State  string `json:"state,omitempty"` // the server's role, if the event has a rule
-	Term   int    `json:"term,omitempty"`
-	Index  int    `json:"index,omitempty"`
-	Source string `json:"src,omitempty"` // the file and line that reported the rule
+	Kind string `json:"k"`            // a sim.StageEventKind, such as "sent" or "crashed"
+	At   int    `json:"at,omitempty"` // the number of the server at which the event happened
 
-	Response *sim.Response `json:"response,omitempty"`
-	Account  string        `json:"account,omitempty"` // the server's decision and its reason (see accounts.go)
+	// These fields are set if the event concerns a message.
+	Peer      int    `json:"to,omitempty"`    // the number of the server at the other end of the message
+	ID        int    `json:"id,omitempty"`    // the ID of the message
+	RequestID int    `json:"about,omitempty"` // the ID of the request, if the message is a reply
+	Label     string `json:"label,omitempty"` // the type of the message, such as "RequestVote"
+
+	Text string `json:"text"` // the event in words
+
+	// These fields are set if the server has followed one of Raft's rules. A message also sets Term.
+	Rule   string `json:"rule,omitempty"`  // the raft.Rule
+	State  string `json:"state,omitempty"` // the server's role
+	Term   int    `json:"term,omitempty"`  // the term of the server, or of the message
+	Index  int    `json:"index,omitempty"` // the log index that the rule concerns, if any
+	Source string `json:"src,omitempty"`   // the file and line that reported the rule
+
+	Response    *sim.Response `json:"response,omitempty"` // the result that a client or the operator got, if any
+	Explanation string        `json:"account,omitempty"`  // the server's decision and its reason (see accounts.go)
 }
 
 // Message is a message in flight.
@@ -66,31 +71,38 @@ type Message struct {
 	Label  string      `json:"label"`
 	Text   string      `json:"text"`
 	Term   int         `json:"term,omitempty"`
-	Which  string      `json:"which"` // the filters that select only this message, as in "RequestVote n1->n2 term=2"
+	Filter string      `json:"which"` // selects only this message in a command, as in "RequestVote n1->n2 term=2"
 	Fields []sim.Field `json:"fields"`
 	// IsStale is set if the receiver is already in a later term than the message.
 	IsStale bool `json:"stale,omitempty"`
-	// Travel is the fraction of its journey that the message has covered, now and after the next tick.
+	// Travel is the fraction of its journey that the message has covered, at two times.
 	Travel [2]float64 `json:"travel"`
 }
 
-// newStep returns a Step whose lists of state are not nil, so that JSON encodes them as arrays.
+// These constants are the indexes of Message.Travel.
+const (
+	travelNow = iota
+	travelAfterNextTick
+)
+
+// newStep returns a Step in which Servers, InFlight, Cuts and Moves are empty rather than nil, so that JSON
+// encodes them as [] rather than null.
 func newStep(command string, events []Event) Step {
 	return Step{
-		Command: command,
-		Events:  events,
-		Servers: []sim.ServerState{},
-		Way:     []Message{},
-		Cuts:    [][2]int{},
-		Moves:   []Move{},
+		Command:  command,
+		Events:   events,
+		Servers:  []sim.ServerState{},
+		InFlight: []Message{},
+		Cuts:     [][2]int{},
+		Moves:    []Move{},
 	}
 }
 
-// describe fills in the messages in flight, the state of each server and client, the cuts and the headline.
-func (step *Step) describe(s *sim.Stage) {
+// fillState sets the clock, the messages in flight, the state of each server and client, the cuts and the headline.
+func (step *Step) fillState(s *sim.Stage) {
 	step.Clock = s.Clock()
 	for _, m := range s.InFlight() {
-		step.Way = append(step.Way, messageOf(s, m))
+		step.InFlight = append(step.InFlight, messageOf(s, m))
 	}
 	for from := 1; from <= s.Servers(); from++ {
 		step.Servers = append(step.Servers, s.State(from))
@@ -114,25 +126,28 @@ func messageOf(s *sim.Stage, m *sim.Message) Message {
 		Label:   m.Label,
 		Text:    m.Text,
 		Term:    int(m.Term),
-		Which:   m.Among(s.InFlight()).String(),
+		Filter:  m.Among(s.InFlight()).String(),
 		Fields:  s.Fields(m),
 		IsStale: m.Term > 0 && m.Term < s.State(m.To).Term,
-		Travel:  [2]float64{age / sim.TravelTicks, (age + 1) / sim.TravelTicks},
+		Travel: [2]float64{
+			travelNow:           age / sim.TravelTicks,
+			travelAfterNextTick: (age + 1) / sim.TravelTicks,
+		},
 	}
 }
 
-// eventOf returns the JSON form of an event. The witness (witness.go) adds the Account.
+// eventOf returns the JSON form of an event. The witness (witness.go) adds the Explanation.
 func eventOf(e sim.StageEvent) Event {
 	event := Event{
-		Kind:     string(e.Kind),
-		At:       e.At.Number,
-		Peer:     e.Peer.Number,
-		ID:       e.Message,
-		About:    e.Request,
-		Label:    e.Label,
-		Text:     e.Text,
-		Term:     int(e.Term),
-		Response: e.Response,
+		Kind:      string(e.Kind),
+		At:        e.At.Number,
+		Peer:      e.Peer.Number,
+		ID:        e.Message,
+		RequestID: e.Request,
+		Label:     e.Label,
+		Text:      e.Text,
+		Term:      int(e.Term),
+		Response:  e.Response,
 	}
 	if e.Kind == sim.Transition { // The server has followed one of Raft's rules, which e.Event describes.
 		event.Rule = string(e.Event.Rule)

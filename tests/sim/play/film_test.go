@@ -37,8 +37,8 @@ func TestFilmHasStepsWithNarration(t *testing.T) {
 		},
 	}
 	assert.Equal(t, wantQuestion, f.Steps[1].Question)
-	assert.Equal(t, "It leads.", f.End)
-	assert.Nil(t, f.Broken)
+	assert.Equal(t, "It leads.", f.ClosingNote)
+	assert.Nil(t, f.Failure)
 }
 
 func TestQuietStepWithATextIsShown(t *testing.T) {
@@ -62,13 +62,13 @@ func TestFilmShowsServersAndMessages(t *testing.T) {
 	assert.Equal(t, "candidate", n1.Role)
 	assert.Equal(t, 1, n1.Votes)
 	assert.Equal(t, 2, n1.Quorum)
-	require.Len(t, timedOut.Way, 2)
-	toN2, toN3 := timedOut.Way[0], timedOut.Way[1]
-	assert.Equal(t, "RequestVote n1->n3 term=2 index=1", toN3.Which)
+	require.Len(t, timedOut.InFlight, 2)
+	toN2, toN3 := timedOut.InFlight[0], timedOut.InFlight[1]
+	assert.Equal(t, "RequestVote n1->n3 term=2 index=1", toN3.Filter)
 
 	reply := last(voted.Events)
 	assert.Equal(t, "RequestVoteReply", reply.Label)
-	assert.Equal(t, toN2.ID, reply.About, "a reply belongs to its request")
+	assert.Equal(t, toN2.ID, reply.RequestID, "a reply belongs to its request")
 
 	assert.Equal(t, "leader", won.Servers[0].Role)
 }
@@ -79,7 +79,7 @@ func TestRepliesToAppendEntriesCanBeToldApart(t *testing.T) {
 	step := lastStep(cluster + "; timeout n1; deliver; deliver; lose Heartbeat; deliver")
 
 	var replies []string
-	for _, m := range step.Way {
+	for _, m := range step.InFlight {
 		text := ""
 		for _, f := range m.Fields[1:] { // The first field is the term.
 			text += f.Name + "=" + f.Value + " "
@@ -92,7 +92,7 @@ func TestRepliesToAppendEntriesCanBeToldApart(t *testing.T) {
 func TestAMessageOfAnOlderTermIsMarked(t *testing.T) {
 	// The write is on its way to both followers when n3 starts a new term.
 	step := lastStep("cluster 3; timeout n1; settle; set n1 x=1; timeout n3; lose RequestVote")
-	toN2, toN3 := step.Way[0], step.Way[1]
+	toN2, toN3 := step.InFlight[0], step.InFlight[1]
 	assert.False(t, toN2.IsStale)
 	assert.True(t, toN3.IsStale)
 }
@@ -107,8 +107,8 @@ func TestEachMoveCanBeMade(t *testing.T) {
 	moves = append(moves, Move{Command: "cut n1 n2 | n3 n4 n5"}) // No partition is offered while a link is cut.
 	for _, m := range moves {
 		f := filmOf(script + m.Command)
-		assert.Empty(t, last(f.Steps).Answer, m.Command)
-		assert.Nil(t, f.Broken, m.Command)
+		assert.Empty(t, last(f.Steps).Error, m.Command)
+		assert.Nil(t, f.Failure, m.Command)
 	}
 }
 

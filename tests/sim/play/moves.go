@@ -10,7 +10,7 @@ import (
 // This file lists the commands that the web UI offers as buttons after each command of a script.
 
 // Move is a command that the user can choose next. The commands for single messages are not Moves:
-// the web UI derives them from Step.Way.
+// the web UI derives them from Step.InFlight.
 type Move struct {
 	At      int    `json:"at,omitempty"`    // the number of the server, or 0 for the whole cluster
 	Label   string `json:"label,omitempty"` // empty for a move of the whole cluster, whose button the web UI names

@@ -17,20 +17,20 @@ import (
 // PlayOn therefore runs the script a second time, and turns the checks off just before the failing command.
 func (c *Camera) PlayOn(script string) *Film {
 	checked := c.filmWithChecksUntil(script, checkAllSteps)
-	if checked.Broken == nil {
+	if checked.Failure == nil {
 		return checked
 	}
-	violation := checked.Broken
+	violation := checked.Failure
 	violation.Step = len(checked.Steps) - 1
 
 	film := c.filmWithChecksUntil(script, violation.Step)
-	if film.Broken != nil {
+	if film.Failure != nil {
 		return film // The script fails even without checks, for example because a server has panicked.
 	}
-	film.Broken = violation
-	if !slices.Contains(guarantees, violation.Promise) {
+	film.Failure = violation
+	if !slices.Contains(guarantees, violation.Check) {
 		// The failed check only restates a rule. A client's wrong result, if there is one, tells a student more.
-		film.Broken = cmp.Or(film.firstWrongRead(), violation)
+		film.Failure = cmp.Or(film.firstWrongRead(), violation)
 	}
 	return film
 }
@@ -60,7 +60,7 @@ func (f *Film) firstWrongRead() *Verdict {
 	for k, step := range f.Steps {
 		for _, client := range step.Clients {
 			if client.Harm == sim.WrongRead {
-				return &Verdict{Promise: noStaleRead, Detail: client.Request + " gets a wrong result", Step: k}
+				return &Verdict{Check: noStaleRead, Detail: client.Request + " gets a wrong result", Step: k}
 			}
 		}
 	}

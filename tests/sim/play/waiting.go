@@ -65,7 +65,7 @@ func whyNoReply(n sim.ServerState, events []Event) string {
 	var request, reply Event
 	for _, e := range events {
 		isArrival := e.At == n.Number && e.Kind == string(sim.Received)
-		answersRequest := e.About != 0 && e.About == request.ID // About is the ID of a reply's request.
+		answersRequest := e.RequestID != 0 && e.RequestID == request.ID
 		if isArrival {
 			request, reply = e, Event{}
 		} else if answersRequest {

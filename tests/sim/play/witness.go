@@ -52,7 +52,7 @@ type vote struct {
 // noRequest is the requestID of a candidate's vote for itself.
 const noRequest = 0
 
-// observe records an event, and returns its JSON form, with the reason for it in Event.Account. The caller must
+// observe records an event, and returns its JSON form, with the reason for it in Event.Explanation. The caller must
 // pass every event of the stage, at the moment when it happens.
 func (w *witness) observe(stage *sim.Stage, e sim.StageEvent) Event {
 	event := eventOf(e)
@@ -73,7 +73,7 @@ func (w *witness) observe(stage *sim.Stage, e sim.StageEvent) Event {
 	case sim.Sent, sim.Lost: // A message on a cut link is lost without a Sent event.
 		w.noteMessage(e)
 	case sim.Transition:
-		event.Account = w.account(e)
+		event.Explanation = w.account(e)
 		w.noteRule(e)
 	}
 	return event

@@ -19,7 +19,7 @@ func TestPuzzles(t *testing.T) {
 	for _, p := range puzzles {
 		t.Run(p.Name, func(t *testing.T) {
 			film := (&play.Camera{PromisesOnly: true}).Film(p.Script)
-			assert.Nil(t, film.Broken)
+			assert.Nil(t, film.Failure)
 			assert.LessOrEqual(t, len(film.Steps), 20)
 			assert.NotContains(t, p.Hint, "#", "the file's first line must begin with # Hint:")
 		})

@@ -248,7 +248,7 @@ func (h *history) moments(before, step play.Step) (all []moment) {
 
 func (h *history) noteMessage(e play.Event) {
 	for k, b := range h.ballots {
-		isReply := e.Label == "RequestVoteReply" && e.About == b.request
+		isReply := e.Label == "RequestVoteReply" && e.RequestID == b.request
 		isOwnRequest := e.Label == "RequestVote" && b.request == 0 && b.voter == nameOf(e.At) && b.term == e.Term
 		h.ballots[k].isSent = b.isSent || isReply || isOwnRequest
 	}
@@ -377,7 +377,7 @@ func contradictsState(sentence string, step play.Step, moments []moment) bool {
 	hasSent := last.Kind == string(sim.Sent)
 	switch {
 	case strings.HasPrefix(predicate, "replies once its state is synced"):
-		return hasSent && last.About != 0
+		return hasSent && last.RequestID != 0
 	case strings.HasPrefix(predicate, "requests votes once"):
 		return hasSent && last.Label == "RequestVote" && raft.Term(last.Term) == step.Servers[last.At-1].Term
 	case strings.HasPrefix(predicate, "learns of term"):

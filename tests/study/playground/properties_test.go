@@ -38,10 +38,10 @@ func TestEachPropertyLinksToAFilmThatViolatesIt(t *testing.T) {
 	var violated []string
 	for _, row := range rows {
 		v.follow(row.Link)
-		verdict := v.openFilm().Broken
+		verdict := v.openFilm().Failure
 		require.NotNil(t, verdict, row.Link)
-		assert.Equal(t, row.Property, verdict.Promise, row.Link)
-		violated = append(violated, verdict.Promise)
+		assert.Equal(t, row.Property, verdict.Check, row.Link)
+		violated = append(violated, verdict.Check)
 	}
 	assert.Equal(t, []string{"Election Safety", "Leader Append-Only", "Log Matching", "Leader Completeness", "State Machine Safety"}, violated)
 }
@@ -52,7 +52,7 @@ func TestTimingLinksToAFilmInWhichNoElectionIsWon(t *testing.T) {
 	v.follow(v.value("document.querySelector('#timing a').hash"))
 
 	film := v.openFilm()
-	assert.Nil(t, film.Broken, "safety does not depend on timing")
+	assert.Nil(t, film.Failure, "safety does not depend on timing")
 	for _, step := range film.Steps {
 		assert.Empty(t, step.Cuts)
 		for _, e := range step.Events {

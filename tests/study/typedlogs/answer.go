@@ -29,7 +29,7 @@ func Ask(text string) Answer {
 	for candidate := range c {
 		e := a.addElection(c, candidate)
 		if failed := e.failedCheck; failed != nil {
-			mistake := fmt.Sprintf("the servers' code fails the check %q: %s", failed.Promise, failed.Detail)
+			mistake := fmt.Sprintf("the servers' code fails the check %q: %s", failed.Check, failed.Detail)
 			return Answer{Mistake: mistake}
 		}
 		if e.isWon() {
@@ -37,7 +37,7 @@ func Ask(text string) Answer {
 		}
 	}
 	a.Fates = c.fates(parsed.firstIndex, wins)
-	a.Origin, a.History = c.origin()
+	a.Origin, a.History = c.judgeWhetherLogsCanOccur()
 	return a
 }
 

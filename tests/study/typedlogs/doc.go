@@ -29,6 +29,8 @@
 //   - A typed term is a term that occurs in a typed log.
 //   - A free term is a term that occurs in no typed log.
 //   - A vanished entry is an entry that some leader has appended, but that no typed log holds.
+//   - The tree consists of all prefixes of the typed logs. A leaf is a log at the end of one of its branches.
+//   - A milestone is a prefix in the tree that is empty, is a whole typed log, or ends just before a new term.
 //
 // # Files
 //

@@ -118,13 +118,13 @@ func (e *election) playRepairs() {
 func (e *election) play(format string, args ...any) {
 	e.script += fmt.Sprintf(format, args...) + "\n"
 	film := e.camera.Film(e.script)
-	e.steps, e.failedCheck = film.Steps, film.Broken
+	e.steps, e.failedCheck = film.Steps, film.Failure
 }
 
 // deliver delivers the messages of one type that are in flight, and reports whether it has delivered any.
 func (e *election) deliver(messageType string) bool {
 	hasType := func(m play.Message) bool { return m.Label == messageType }
-	inFlight := e.steps[len(e.steps)-1].Way
+	inFlight := e.steps[len(e.steps)-1].InFlight
 	if !slices.ContainsFunc(inFlight, hasType) {
 		return false
 	}

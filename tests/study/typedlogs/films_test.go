@@ -80,9 +80,9 @@ func (f filmCheck) playScript(script string) []play.Step {
 	var camera play.Camera
 	defer camera.Close()
 	film := camera.Film(script)
-	require.Nil(f.t, film.Broken, script)
+	require.Nil(f.t, film.Failure, script)
 	for _, step := range film.Steps {
-		refusal := step.Answer
+		refusal := step.Error
 		require.Empty(f.t, refusal, "%s in\n%s", step.Command, script)
 	}
 	start := film.Steps[0]

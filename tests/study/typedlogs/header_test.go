@@ -10,19 +10,70 @@ import (
 // This file tests how the parser tells a header, the row of indexes, from the log of a server. A caption is the text in
 // a header before the first index. The expected logs are written as in "1 2 / 1 / -", where a dash is an empty log.
 
-func TestRowOfIndexesIsNoServer(t *testing.T) {
-	texts := []string{
-		"    1 2 3\nS1: 1 1 2\nS2: 1 1\nS3: 1 1 3",
-		"    1 2 3 4 5  <- log entry #\nS1: 1 1 2 <- leader\nS2: 1 1\nS3: 1 1 3",
-		"1 2 3 (index)\nS1: 1 1 2\nS2: 1 1\nS3: 1 1 3",
-		"Node\t1\t2\t3\nS1\t1\t1\t2\nS2\t1\t1\nS3\t1\t1\t3",
-		"Server 1 2 3\nA 1 1 2\nB 1 1\nC 1 1 3",
-		"Server,1,2,3\nS1,1,1,2\nS2,1,1,\nS3,1,1,3",
-		"Log position: 1 2 3\nServer 1: 1 1 2\nServer 2: 1 1\nServer 3: 1 1 3",
-		"Server | 1 | 2 | 3\nServer 1 | 1 | 1 | 2\nServer 2 | 1 | 1\nServer 3 | 1 | 1 | 3",
-		"1 2 3\n-----\n1 1 2\n1 1\n1 1 3",
-		"S1: 1 1 2\nS2: 1 1\nS3: 1 1 3\nindex: 1 2 3",
-		lines(
+func TestHeaderIsNotReadAsServer(t *testing.T) {
+	tables := map[string]string{
+		"no caption": lines(
+			"    1 2 3",
+			"S1: 1 1 2",
+			"S2: 1 1",
+			"S3: 1 1 3",
+		),
+		"remarks after arrows": lines(
+			"    1 2 3 4 5  <- log entry #",
+			"S1: 1 1 2 <- leader",
+			"S2: 1 1",
+			"S3: 1 1 3",
+		),
+		"remark in parentheses": lines(
+			"1 2 3 (index)",
+			"S1: 1 1 2",
+			"S2: 1 1",
+			"S3: 1 1 3",
+		),
+		"tabs": lines(
+			"Node\t1\t2\t3",
+			"S1\t1\t1\t2",
+			"S2\t1\t1",
+			"S3\t1\t1\t3",
+		),
+		"spaces": lines(
+			"Server 1 2 3",
+			"A 1 1 2",
+			"B 1 1",
+			"C 1 1 3",
+		),
+		"commas": lines(
+			"Server,1,2,3",
+			"S1,1,1,2",
+			"S2,1,1,",
+			"S3,1,1,3",
+		),
+		"caption of two words": lines(
+			"Log position: 1 2 3",
+			"Server 1: 1 1 2",
+			"Server 2: 1 1",
+			"Server 3: 1 1 3",
+		),
+		"bars": lines(
+			"Server | 1 | 2 | 3",
+			"Server 1 | 1 | 1 | 2",
+			"Server 2 | 1 | 1",
+			"Server 3 | 1 | 1 | 3",
+		),
+		"underline and no labels": lines(
+			"1 2 3",
+			"-----",
+			"1 1 2",
+			"1 1",
+			"1 1 3",
+		),
+		"header at the bottom": lines(
+			"S1: 1 1 2",
+			"S2: 1 1",
+			"S3: 1 1 3",
+			"index: 1 2 3",
+		),
+		"box-drawing borders": lines(
 			"┌────┬───┬───┬───┐",
 			"│    │ 1 │ 2 │ 3 │",
 			"├────┼───┼───┼───┤",
@@ -31,7 +82,7 @@ func TestRowOfIndexesIsNoServer(t *testing.T) {
 			"│ S3 │ 1 │ 1 │ 3 │",
 			"└────┴───┴───┴───┘",
 		),
-		lines(
+		"ASCII borders": lines(
 			"+--+-+-+-+---+",
 			"|Slot|1|2|3|",
 			"+---+",
@@ -48,16 +99,20 @@ func TestRowOfIndexesIsNoServer(t *testing.T) {
 		"Eintrag", // The parser does not know this German word, so only the line below it marks the header.
 	}
 	for _, caption := range captions {
-		texts = append(texts, lines(
+		tables["Markdown with caption "+caption] = lines(
 			"| "+caption+" | 1 | 2 | 3 |",
 			"|---|---|---|---|",
 			"| S1 | 1 | 1 | 2 |",
 			"| S2 | 1 | 1 | |",
 			"| S3 | 1 | 1 | 3 |",
-		))
+		)
 	}
-	for _, text := range texts {
-		assert.Equal(t, "1 1 2 / 1 1 / 1 1 3", mustRead(t, text).logs, text)
+	for name, text := range tables {
+		t.Run(name, func(t *testing.T) {
+			got := mustRead(t, text)
+
+			assert.Equal(t, "1 1 2 / 1 1 / 1 1 3", got.logs, text)
+		})
 	}
 }
 
@@ -84,26 +139,38 @@ func TestLogThatCountsUpStaysAServer(t *testing.T) {
 	}
 }
 
-// These notes name both readings of an ambiguous row.
+// These notes say whether the top row was read as a log or as a header.
 const (
 	serverNote = "Line 1 is read as the log of a server. If it is a row of indexes"
 	headerNote = "Line 1 is read as a row of indexes. If it is the log of a server"
-	// The remaining notes are about the first number of each row.
+)
+
+// These notes say whether the first number of each row was read as a term or as the name of a server.
+const (
 	termNote = "read as a term. If it names the server"
 	nameNote = "read as the name of a server. If it is a term"
 )
 
 func TestAmbiguousRowGetsANote(t *testing.T) {
 	tests := []struct{ text, wantLogs, wantNote string }{
+		// The top row is a server if it has no usual caption, and the layout does not set it apart.
 		{text: "1 2 3\n1 1\n1", wantLogs: "1 2 3 / 1 1 / 1", wantNote: serverNote},
 		{text: "alice: 1 2 3\nbob: 1 1\ncarol: 1", wantLogs: "1 2 3 / 1 1 / 1", wantNote: serverNote},
 		{text: "i 1 2 3\nA 1 1 1\nB 1 1\nC 1", wantLogs: "1 2 3 / 1 1 1 / 1 1 / 1", wantNote: serverNote},
 		{text: "n 1 2\na 1 1\nb 1", wantLogs: "1 2 / 1 1 / 1", wantNote: serverNote},
+
+		// Despite a usual caption, the top row is a server if too few servers would be left without it.
 		{text: "Slot 1 2\nS1 1 1", wantLogs: "1 2 / 1 1", wantNote: serverNote},
+
+		// The top row is also a server if semicolons separate its numbers, which a guessed header does not allow.
 		{text: "Server;1;2\nS1;1;2\nS2;1", wantLogs: "1 2 / 1 2 / 1", wantNote: serverNote},
+
+		// The top row is a header if it alone has no label, if it alone is underlined, or if it has a usual caption.
 		{text: "1 2 3\nS1: 1\nS2: 1", wantLogs: "1 / 1", wantNote: headerNote},
 		{text: "| i | 1 | 2 |\n|---|\n| A | 1 |\n| B | 1 |", wantLogs: "1 / 1", wantNote: headerNote},
 		{text: "Slot 1 2\n1 1\n1", wantLogs: "1 1 / 1", wantNote: headerNote},
+
+		// Below a header, distinct first numbers are terms unless they clearly stand under the caption.
 		{text: "index: 1 2\n1 1\n2", wantLogs: "1 1 / 2", wantNote: termNote},
 		{text: "index:\t1\t2\n1 1\n2", wantLogs: "1 1 / 2", wantNote: termNote},
 		{text: "|index|1|2|\n| |1|1|\n| |2|", wantLogs: "1 1 / 2", wantNote: termNote},
@@ -116,7 +183,8 @@ func TestAmbiguousRowGetsANote(t *testing.T) {
 	}
 }
 
-// If the parser takes a header for a log, that log may break a rule. The note then explains the puzzling mistake.
+// If the parser takes a header for a log, that log may break a rule. The note tells the student why the logs
+// were rejected.
 func TestMistakeKeepsTheNoteAboutTheHeader(t *testing.T) {
 	// The parser does not know the German caption "Eintrag", and so reads 1 2 3 as a log.
 	a := Ask("Eintrag 1 2 3\nS1 1 1 2\nS2 1")
@@ -127,28 +195,61 @@ func TestMistakeKeepsTheNoteAboutTheHeader(t *testing.T) {
 
 // In each table, the first column holds the numbers of the servers, which must not be read as terms.
 func TestNumberUnderTheCaptionNamesAServer(t *testing.T) {
-	texts := []string{
-		"Server 1 2\n1 1 1\n2 2\n3",
-		"Node,1,2\n0,1,1\n1,2,\n2,,",
-		"\t1\t2\n---\n10\t1\t1\n20\t2\n30",
-		"| | 1 | 2 |\n| 1 | 1 | 1 |\n| 2 | 2 | |\n| 3 | | |",
-		"| Server | 1 | 2 |\n| 10 | T1 | T1 |\n| 11 | T2 | |\n| 12 | | | down",
-		"| Server | 1 | 2 |\n| 1 | 1:x | 1:y |\n| 2 | 2:z | |\n| 3 | | |",
+	tables := map[string]string{
+		"spaces": lines(
+			"Server 1 2",
+			"1 1 1",
+			"2 2",
+			"3",
+		),
+		"commas": lines(
+			"Node,1,2",
+			"0,1,1",
+			"1,2,",
+			"2,,",
+		),
+		"tabs and no caption": lines(
+			"\t1\t2",
+			"---",
+			"10\t1\t1",
+			"20\t2",
+			"30",
+		),
+		"bars and no caption": lines(
+			"| | 1 | 2 |",
+			"| 1 | 1 | 1 |",
+			"| 2 | 2 | |",
+			"| 3 | | |",
+		),
+		"entries such as T1": lines(
+			"| Server | 1 | 2 |",
+			"| 10 | T1 | T1 |",
+			"| 11 | T2 | |",
+			"| 12 | | | down",
+		),
+		"entries with commands": lines(
+			"| Server | 1 | 2 |",
+			"| 1 | 1:x | 1:y |",
+			"| 2 | 2:z | |",
+			"| 3 | | |",
+		),
 	}
 	for _, caption := range []string{"Server", "index", "#", "", "Eintrag"} {
-		texts = append(texts, lines(
+		tables["Markdown with caption "+caption] = lines(
 			"| "+caption+" | 1 | 2 |",
 			"|---|---|---|",
 			"| 1 | 1 | 1 |",
 			"| 2 | 2 | |",
 			"| 3 | | |",
-		))
+		)
 	}
-	for _, text := range texts {
-		got := mustRead(t, text)
+	for name, text := range tables {
+		t.Run(name, func(t *testing.T) {
+			got := mustRead(t, text)
 
-		assert.Equal(t, "1 1 / 2 / -", got.logs, text)
-		assert.Contains(t, got.notes, nameNote, text)
+			assert.Equal(t, "1 1 / 2 / -", got.logs, text)
+			assert.Contains(t, got.notes, nameNote, text)
+		})
 	}
 }
 

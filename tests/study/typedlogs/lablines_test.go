@@ -41,7 +41,7 @@ Broken rule: Log Matching (Figure 3)`)
 	assert.Equal(t, []string{"node1 [1 2 2 2 4] down=false", "node2 [1 2] down=true", "node3 [] down=false"}, servers)
 }
 
-// When the student clicks to crash or restart a server, the page replaces the text by that server's Toggled.
+// When the student clicks to crash or restart a server, the page shows the text in the field Server.Toggled.
 func TestClickCrashesAndRestartsANodeOfTheLab(t *testing.T) {
 	const node2 = 1
 	pasted := Ask(labOutput("1@1", "1@1", "1@1"))

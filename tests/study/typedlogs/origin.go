@@ -9,9 +9,12 @@ import (
 // This file answers "Can these logs occur?" It says yes only if it has a history that leads to the logs, and no only if
 // it has a proof. Otherwise the question stays undecided. A history is a sequence of elections and replications that
 // begins with empty logs, and search.go looks for it.
+//
+// The prefixes of the typed logs form a tree, because logs can diverge but never join again. tree.go gives an ID to each
+// milestone: a prefix that is empty, is a whole log, or ends just before a new term.
 
-// origin says whether the logs can occur, and returns a history if they can.
-func (c cluster) origin() (Claim, []Event) {
+// judgeWhetherLogsCanOccur returns the verdict on the logs, and a history if they can occur.
+func (c cluster) judgeWhetherLogsCanOccur() (Claim, []Event) {
 	tree, fits := newLogTree(c)
 	if !fits {
 		return undecided("The search has reached its bound: these logs have too many different terms."), nil
@@ -28,8 +31,9 @@ func (c cluster) origin() (Claim, []Event) {
 		return Claim{Verdict: verdictPossible, Text: "These logs can occur."}, c.events(found, tree)
 	}
 
-	// The first search lets leaders append only typed entries, so its failure proves nothing. The relaxed search allows
-	// at least everything that Raft allows. If it also finds nothing, and has steps left, then no history exists.
+	// The first search lets leaders append only entries that the student typed, so its failure proves nothing. The
+	// relaxed search allows at least everything that Raft allows. If it finishes within maxSteps and also finds
+	// nothing, then no history exists.
 	s.isRelaxed = true
 	found = s.run()
 	if found != nil {
@@ -56,22 +60,32 @@ func undecided(reason string) Claim {
 	return Claim{Verdict: verdictUndecided, Text: text, Reasons: []string{reason}}
 }
 
-// explainLackOfVotes explains why some term in the logs can have had no leader. It returns nil if it finds no such term.
+// explainLackOfVotes explains why some term in the logs cannot have had a leader. It returns nil if it finds no such
+// term. For example:
 //
-// For example, in the logs 1 2, 1 3 and 1 4, the leader of term 4 was elected with the log 1. The entries of terms 2
-// and 3 existed by then, on two different servers. Both servers refused their votes, so no majority was left.
+//	S1: 1 2
+//	S2: 1 3
+//	S3: 1 4
+//
+// The leader of term 4 was elected with the log 1. The entries of terms 2 and 3 existed by then, on two different
+// servers. Both servers were more up-to-date and refused their votes, so no majority was left.
+//
+// In general, any history can be told one term after another (see search.go), so an election sees the tree with only
+// the entries of earlier terms. A leaf is a log at the end of a branch, here 1 2 and 1 3. Some server held each leaf at
+// the election, because the leaf's entries still exist. The leaves diverge, so no server held two of them. Each leaf
+// that is more up-to-date than the candidate's log therefore costs one vote.
 func (c cluster) explainLackOfVotes(tree *logTree) []string {
-	for earlierTerms, typed := range tree.typedTerms {
-		// Each leaf was on a different server at this election, so each leaf that is ahead costs the leader one vote.
-		leaves := tree.leavesAfter(earlierTerms)
-		ahead := leaves.minus(logsNotAheadOf(typed.logAtElection))
-		votes := len(c) - ahead.size()
+	for k, term := range tree.typedTerms {
+		leaves := tree.leavesAfter(k) // The terms are in order, so k terms precede this election.
+		granting := logsNotAheadOf(term.logAtElection)
+		refusing := leaves.minus(granting)
+		votes := len(c) - refusing.size()
 		if votes >= c.quorum() {
 			continue
 		}
 		return []string{
-			describeCandidate(tree.milestone(typed.logAtElection), tree.milestone(typed.logAtEnd)),
-			describeRefusals(ahead, tree),
+			describeCandidate(tree.milestone(term.logAtElection), tree.milestone(term.logAtEnd)),
+			describeRefusals(refusing, tree),
 			fmt.Sprintf("That leaves at most %d of %d votes, and it takes %d.", votes, len(c), c.quorum()),
 		}
 	}
@@ -88,10 +102,10 @@ func describeCandidate(before, after Log) string {
 		after.lastTerm(), len(before)+1, log)
 }
 
-// describeRefusals says why each of the logs that were ahead of a candidate has cost it a vote.
-func describeRefusals(ahead logSet, tree *logTree) string {
+// describeRefusals says why the servers with the given logs refused to vote for a candidate.
+func describeRefusals(refusing logSet, tree *logTree) string {
 	var entries []string
-	for log := range ahead.all() {
+	for log := range refusing.all() {
 		entries = append(entries, describeLastEntry(tree.milestone(log)))
 	}
 	if len(entries) == 1 {

@@ -90,7 +90,7 @@ func TestTextOutsideTheLimitsIsRejected(t *testing.T) {
 	}
 }
 
-// When the student clicks to crash or restart a server, the page replaces the text by that server's Toggled.
+// When the student clicks to crash or restart a server, the page shows the text in the field Server.Toggled.
 func TestCrashAndRestartKeepTheText(t *testing.T) {
 	const (
 		text = "# Mine\nS1: [1, 2]\n\nS2: -"

@@ -25,7 +25,7 @@ var (
 // obeys the paper, and ends in exactly these logs.
 func checkedVerdict(t *testing.T, c cluster) Verdict {
 	t.Helper()
-	claim, history := c.origin()
+	claim, history := c.judgeWhetherLogsCanOccur()
 	if claim.Verdict != verdictPossible {
 		return claim.Verdict
 	}
