@@ -9,17 +9,19 @@ import (
 
 	"dbdb/tests/partition/cluster"
 	"dbdb/tests/partition/history"
+	"dbdb/tests/simnet"
 	"dbdb/tests/verdict"
 )
 
 // blockForLong is a drill (a scripted fault). It checks the guarantee "failover": a firewall does not cause one election
 // after another. Each election restarts all TTLs, so keys would never expire in such a cluster.
 //
-// It puts firewalls around the leader, which is the first node of the order. Half of the time, another node fails too.
-// Nothing changes after that.
+// It begins with refuseBriefly. It then puts firewalls around the leader, which is the first node of the order. Half of
+// the time, another node fails too. Nothing changes after that.
 //
 // It expects the elections to end.
 func blockForLong(n *Nemesis, order []int) {
+	n.refuseBriefly(order)
 	followerFailsToo := n.oneIn(2)
 	if followerFailsToo {
 		follower := order[1]
@@ -36,6 +38,31 @@ func blockForLong(n *Nemesis, order []int) {
 		n.setLoad(usualLoad)
 	}
 	n.checkElectionsEnd()
+}
+
+// refuseBriefly checks the guarantee "progress": a leader gives up its leadership as unreachable only if connections to
+// it have failed for 2 s.
+//
+// It makes the leader, which is the first node of the order, refuse all connections for less than that time.
+//
+// It expects no leadership transfer. It does not tell the checkers of this firewall, so they would report a transfer as
+// needless (see run/handover.go).
+func (n *Nemesis) refuseBriefly(order []int) {
+	const (
+		refusalTime = 1500 * time.Millisecond
+		// News of a missing connection needs three polls to reach the leader, and each node polls once a second.
+		newsTime = 3 * time.Second
+	)
+	if n.World.Slow {
+		return // A slow link could stretch the refusals to 2 s.
+	}
+	leader, followers := order[0], order[1:]
+	links := cluster.NewLinks(n.Size)
+	links.Block(followers, leader, simnet.Reject)
+	n.setLinks(links)
+	n.Sleep(refusalTime)
+	n.healLinks()
+	n.Sleep(newsTime)
 }
 
 // checkElectionsEnd waits for a quiet period without an election. If an election still begins after the time that the

@@ -12,7 +12,7 @@ import (
 // needless transfer interrupts the clients.
 //
 // WatchLogs passes each line of the nodes' logs here. The check expects the warning only from a node that has been
-// behind a firewall.
+// behind a firewall. A firewall that is too brief to justify a transfer does not count (see nemesis/firewalls.go).
 
 // handoverWarning is part of the line that an unreachable leader logs before the transfer.
 const handoverWarning = "a majority cannot connect to "
@@ -34,7 +34,7 @@ func (e *Env) checkHandover(node int, line string) {
 	if e.availability.ofNode(node).hadFirewall {
 		return
 	}
-	const complaint = " gave up its leadership as unreachable, although no connection to it was ever blocked"
+	const complaint = " gave up its leadership as unreachable, although no firewall had blocked it for long"
 	e.report(history.Violation{
 		Kind:      verdict.NoProgress,
 		Guarantee: history.Progress,
