@@ -22,7 +22,8 @@ import (
 
 var (
 	// labLine captures a node's name, and the text between the brackets of its log.
-	labLine = regexp.MustCompile(`(\w+): term \d+, votedFor ".*", log \[(.*?)\]`)
+	// \pZ matches any kind of space, because text that was copied from a web page may have non-breaking spaces.
+	labLine = regexp.MustCompile(`(\w+):\pZterm\pZ\d+,\pZvotedFor\pZ".*",\pZlog\pZ\[(.*?)\]`)
 	// labWord matches one word of a log.
 	labWord = regexp.MustCompile(anyOf(
 		`^(?:snapshot:)?\d+@\d+$`, // snapshot:63@5, or 67@8

@@ -144,3 +144,12 @@ func TestLabLogsThatCannotBeReadSayWhy(t *testing.T) {
 		})
 	}
 }
+
+func TestLabLinesMayHaveNonBreakingSpaces(t *testing.T) {
+	text := strings.ReplaceAll(labOutput("1@1 2@2", "1@1"), " ", "\u00a0")
+
+	answer := Ask(text)
+
+	require.Len(t, answer.Servers, 2)
+	assert.Equal(t, Log{1, 2}, answer.Servers[0].Log)
+}
