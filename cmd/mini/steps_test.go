@@ -70,10 +70,12 @@ func TestPart2Step3AFollowerCatchesUp(t *testing.T) {
 	})
 }
 
-// The first server gets a head start, and has the longer log. But only the other two may win (§5.4.1).
+// The first server gets a head start, and has the longer log. But only the second may win (§5.4.1). The third
+// is cut off, so the second needs the vote of the first.
 func TestPart2Step4OnlyAnUpToDateLogWins(t *testing.T) {
 	lab.Step(t, startInLab, func(c *lab.Cluster) {
-		c.StartWithLogs("1222", "13", "13")
+		servers := c.StartWithLogs("1222", "13", "1")
+		c.Disconnect(servers[2])
 		c.Write(c.AwaitLeader())
 	})
 }
