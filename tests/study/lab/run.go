@@ -186,9 +186,13 @@ func printFailedSeed(first Result) {
 	if r.dependsOnRealTime() || r.Rule == raceRule {
 		return
 	}
-	again := runWorker(Job{Part: r.Part, Seed: r.Seed, Count: 1})[0]
-	if again.headline() != r.headline() {
-		fmt.Print(unrepeatableHelp)
+	const repeats = 5 // One repeat can end in the same way by chance.
+	for range repeats {
+		again := runWorker(Job{Part: r.Part, Seed: r.Seed, Count: 1})[0]
+		if again.headline() != r.headline() {
+			fmt.Print(unrepeatableHelp)
+			return
+		}
 	}
 }
 
