@@ -21,7 +21,7 @@ type stage struct {
 func stages(firstSeed uint64, hasOwnCode bool) []stage {
 	// A schedule is a random script for a small cluster.
 	schedules := stage{command: goTest("./tests/sim/play -run TestSchedules -from=%d -seeds=1000", firstSeed)}
-	// The simulation runs the core under random faults. With -failures=0, it goes on after a mild finding, in
+	// The simulation runs the core under random faults. With -failures=0, it continues after a mild finding, in
 	// case a later seed gives a wrong result.
 	simulation := stage{
 		command: goTest("./tests/sim -run 'TestSim$' -from=%d -seeds=800 -failures=0", firstSeed),

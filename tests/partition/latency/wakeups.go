@@ -49,7 +49,7 @@ func (l *Load) StartLongPolls() {
 	})
 }
 
-// pollDuringRelease takes a lock by writing its key, and releases it while several long polls are under way. The polls
+// pollDuringRelease takes a lock by writing its key, and releases it while several long polls are in flight. The polls
 // arrive about when the release commits, which is when a wake-up is most easily lost. It returns the responses to the
 // release and to the polls.
 func (l *Load) pollDuringRelease(holder, waiter *run.HTTPClient, key string) (run.Response, []run.Response) {

@@ -90,7 +90,7 @@ func sendRandom(u user, gen *generator) {
 	}
 }
 
-// scanSomePages reads the first page of a query. After each page, it goes on to the next page half of the time.
+// scanSomePages reads the first page of a query. After each page, it reads the next page half of the time.
 func scanSomePages(u user, q model.Query) {
 	for {
 		page := u.scan(q)

@@ -9,7 +9,7 @@ import (
 // This file runs the production Raft code, called the core, on one event. The core does no I/O, so a driver does
 // the I/O for it: the driver writes to the model's disk, and collects the messages that the core sends.
 
-// driver passes an event to a core, and carries out the writes and sends that the core asks for. In a real
+// driver passes an event to a core, and executes the writes and sends that the core asks for. In a real
 // node, package replica has that job.
 type driver struct {
 	level    Level
@@ -88,7 +88,7 @@ func (d *driver) handleRequest(m *message) {
 	}
 }
 
-// flush carries out the writes and sends that the core asks for, until none is left, as Replica.Flush does.
+// flush executes the writes and sends that the core asks for, until none is left, as Replica.Flush does.
 //
 // In a level without crashes, the disk syncs at once, which saves states. Only levels with crashes explore what
 // happens while a write is pending.
