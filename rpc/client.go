@@ -24,7 +24,7 @@ const (
 	// majority before it replies.
 	readIndexTimeout = 2 * time.Second
 	// snapshotTimeout applies to one snapshot chunk. A chunk of 1 MiB takes 8.4 s over a link of 1
-	// Mbit/s, and the follower must then write it to disk. Chunks have their own connection, so
+	// Mbit/s, and the follower must then write it to disk. Heartbeats do not wait for a chunk, so
 	// this long timeout does not delay elections.
 	snapshotTimeout = 10 * time.Second
 )
@@ -77,9 +77,9 @@ func (o Options) withDefaults() Options {
 // within the method.
 //
 // Requests arrive at a peer in the order in which they were made. There are two exceptions, so that
-// heartbeats need not wait. First, snapshot chunks use a separate connection, so they are ordered
-// only among themselves. Second, while a request with entries is queued or partly sent, a request
-// without entries, such as a heartbeat, may overtake it.
+// heartbeats need not wait. First, snapshot chunks use a separate connection whenever it can be opened,
+// so they are ordered only among the chunks of their connection. Second, while a request with entries
+// is queued or partly sent, a request without entries, such as a heartbeat, may overtake it.
 //
 // A done callback runs on one of the client's goroutines. A callback that blocks may stall other
 // calls to the same peer. Close waits for running callbacks.
@@ -170,6 +170,9 @@ func (c *Client) AppendEntries(to raft.NodeID, a raft.AppendEntriesArgs, done fu
 		timeout += c.opts.SyncTimeout
 	}
 	c.start(to, forRaft, call, timeout)
+	if len(a.Entries) == 0 { // A follower that is receiving a snapshot gets only heartbeats.
+		c.checkSnapshotConn(to)
+	}
 }
 
 // MaxCommandBytes returns the size of the largest command that every leader can send, whatever its ID
@@ -185,7 +188,12 @@ func (c *Client) MaxCommandBytes() int {
 func (c *Client) InstallSnapshot(to raft.NodeID, a raft.InstallSnapshotArgs, done func(raft.InstallSnapshotReply, error)) {
 	call := newCall(kindInstallSnapshotArgs, a, EncodeInstallSnapshotArgs, DecodeInstallSnapshotReply, done)
 	call.bulk = true
-	c.start(to, forSnapshots, call, snapshotTimeout)
+	kind := forSnapshots
+	if c.chunkNeedsRaftConn(to) {
+		kind = forRaft
+		c.ping(to, forSnapshots, snapshotTimeout, func() {}) // This dials again, for the later chunks.
+	}
+	c.start(to, kind, call, snapshotTimeout)
 }
 
 // TimeoutNow asks a server to start an election at once.
@@ -238,6 +246,13 @@ func (c *Client) senderFor(peer raft.NodeID, kind connKind) *sender {
 	c.wg.Go(s.run)
 	c.senders[key] = s
 	return s
+}
+
+// existingSender returns the sender for a peer and a kind of connection, or nil if no call has needed it.
+func (c *Client) existingSender(peer raft.NodeID, kind connKind) *sender {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.senders[senderKey{peer, kind}]
 }
 
 // Close ends all pending calls with an error, and waits for the client's goroutines to exit. Calls

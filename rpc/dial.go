@@ -153,21 +153,11 @@ func (o Options) dialVersion(ctx context.Context, addr string, h hello, version 
 	return &clientConn{Conn: conn, version: version, frames: frames}, nil
 }
 
-// pingOtherConns opens or checks the other connections to the peer, after this sender has
-// connected.
-func (s *sender) pingOtherConns() {
-	switch {
-	case s.kind == forClientRequests:
-		// Open the Raft connection now. A follower may not need it until the next election, and
-		// dialing then would delay the election by several round trips. The old leader, which is
-		// already connected, would have a head start and win again.
-		s.client.ping(s.peer, forRaft, s.client.opts.CallTimeout, func() {})
-	case s.kind == forRaft && s.client.isConnected(s.peer, forSnapshots):
-		// Ping the snapshot connection, which is dead too if the peer's machine has rebooted. The
-		// ping makes that machine reset the connection at once. Without the ping, a chunk in flight
-		// would wait for its whole timeout, and could hold up commits.
-		s.client.ping(s.peer, forSnapshots, snapshotTimeout, func() {})
-	}
+// openRaftConn opens the Raft connection to the peer. A follower may not need it until the next
+// election, and dialing then would delay the election by several round trips. The old leader, which
+// is already connected, would have a head start and win again.
+func (s *sender) openRaftConn() {
+	s.client.ping(s.peer, forRaft, s.client.opts.CallTimeout, func() {})
 }
 
 // recordFailure records and logs why a dial or a connection failed, and returns the error with
@@ -219,9 +209,7 @@ func (s *sender) logReachable() {
 func (c *Client) Reachable(id raft.NodeID) bool { return c.isConnected(id, forRaft) }
 
 func (c *Client) isConnected(peer raft.NodeID, kind connKind) bool {
-	c.mu.Lock()
-	s := c.senders[senderKey{peer, kind}]
-	c.mu.Unlock()
+	s := c.existingSender(peer, kind)
 	return s != nil && s.isConnected()
 }
 

@@ -1,6 +1,8 @@
 package rpc
 
 import (
+	"net/netip"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -76,7 +78,7 @@ func TestChunkTimeoutClosesOnlyTheSnapshotConnection(t *testing.T) {
 }
 
 // A power loss closes no connection, and TCP has nothing to retransmit once the chunk has arrived. The client
-// notices the reboot only because a new Raft connection makes it ping the snapshot connection.
+// notices the reboot only because a heartbeat makes it ping the snapshot connection.
 func TestChunkFailsSoonAfterItsReceiverHasRebooted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := newNetwork(t)
@@ -98,5 +100,80 @@ func TestChunkFailsSoonAfterItsReceiverHasRebooted(t *testing.T) {
 		require.NoError(t, heartbeatErr)
 		assert.Error(t, awaitError(chunk))
 		assert.Less(t, time.Since(rebootedAt), time.Millisecond)
+	})
+}
+
+// A statefulFirewall stands between a client and its server. It spares the client's Raft connection.
+type statefulFirewall struct{ isDropping atomic.Bool }
+
+// newClientBehindFirewall returns a client whose Raft connection is open. The firewall does not drop anything yet.
+func newClientBehindFirewall(t *testing.T) (*Client, *statefulFirewall) {
+	firewall := new(statefulFirewall)
+	client, network := newClientWithoutServer(t)
+	network.simulated.Links = func(_, _ netip.Addr) simnet.Link {
+		link := simnet.Link{Bandwidth: 2_000_000} // The largest chunk takes over 4 s.
+		if firewall.isDropping.Load() {
+			link.Firewall = simnet.Drop
+		}
+		return link
+	}
+	serve(t, newServer(stubHandler{}), network)
+	require.NoError(t, sendHeartbeat(client))
+	network.process.Spare(func(netip.AddrPort) bool { return true })
+	return client, firewall
+}
+
+// sendChunkAmidHeartbeats sends the largest chunk, and sends heartbeats until that call ends. It returns the chunk's
+// error. It requires each heartbeat to succeed within half of the shortest election timeout.
+func sendChunkAmidHeartbeats(t *testing.T, client *Client) error {
+	chunk := startCall(client.InstallSnapshot, largestChunk())
+	for len(chunk) == 0 {
+		sentAt := time.Now()
+		require.NoError(t, sendHeartbeat(client))
+		require.Less(t, time.Since(sentAt), 100*time.Millisecond)
+		time.Sleep(50 * time.Millisecond)
+	}
+	return awaitError(chunk)
+}
+
+func TestChunkFailsSoonAfterAFirewallHasCutItsConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, firewall := newClientBehindFirewall(t)
+		cutAt := time.Now().Add(time.Second)
+		time.AfterFunc(time.Until(cutAt), func() { firewall.isDropping.Store(true) })
+
+		err := sendChunkAmidHeartbeats(t, client)
+
+		assert.ErrorIs(t, err, errSilent)
+		assert.Less(t, time.Since(cutAt), 4*time.Second)
+	})
+}
+
+func TestChunkMayWaitForADiskLongerThanAPingMayTake(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, _ := newClientWithServer(t, stubHandler{
+			onInstallSnapshot: func(_ raft.InstallSnapshotArgs, reply func()) { time.AfterFunc(2*snapshotPingTimeout, reply) },
+		})
+
+		err := sendChunkAmidHeartbeats(t, client)
+
+		assert.NoError(t, err)
+	})
+}
+
+func TestChunksUseTheRaftConnectionUntilTheirOwnCanBeOpened(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, firewall := newClientBehindFirewall(t)
+		firewall.isDropping.Store(true)
+		err := sendChunkAmidHeartbeats(t, client)
+		require.Error(t, err, "the first chunk must find that the dial fails")
+
+		err = sendChunkAmidHeartbeats(t, client)
+		require.NoError(t, err, "the retry must pass the firewall")
+
+		firewall.isDropping.Store(false)
+		err = sendChunkAmidHeartbeats(t, client)
+		require.NoError(t, err)
+		assert.False(t, client.chunkNeedsRaftConn(node2))
 	})
 }
