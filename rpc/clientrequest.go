@@ -56,6 +56,21 @@ func (c *Client) ClientRequest(ctx context.Context, to raft.NodeID, request []by
 	}
 }
 
+// QueryOnRaftConn sends a client request on the Raft connection, and waits for the reply, at most for
+// Options.CallTimeout. It reaches a peer even if a firewall has spared only that connection. The request
+// and its reply must be short, because heartbeats wait behind them. The request must change nothing,
+// because an error does not say whether it has arrived.
+func (c *Client) QueryOnRaftConn(to raft.NodeID, request []byte) (reply []byte, err error) {
+	ended := make(chan struct{})
+	call := newCall(kindClientRequestArgs, request, encodeRaw, decodeRaw, func(r []byte, e error) {
+		reply, err = r, e
+		close(ended)
+	})
+	c.start(to, forRaft, call, c.opts.CallTimeout)
+	<-ended
+	return reply, err
+}
+
 // checkRaftConn pings an idle Raft connection, which opens it again or finds out that it is broken. A
 // stateful firewall may cut that connection and spare the busy one for client requests. Without the
 // ping, nobody would notice until a read or an election failed.
@@ -68,9 +83,7 @@ func (c *Client) checkRaftConn(to raft.NodeID) {
 
 // isIdle reports whether a connection has no pending call, and has received nothing for pingInterval.
 func (c *Client) isIdle(peer raft.NodeID, kind connKind) bool {
-	c.mu.Lock()
-	s := c.senders[senderKey{peer, kind}]
-	c.mu.Unlock()
+	s := c.existingSender(peer, kind)
 	if s == nil {
 		return true
 	}

@@ -65,7 +65,7 @@ func (s *Server) handOver(ctx context.Context, successor raft.NodeID) {
 func (s *Server) repeatTransfer(ctx context.Context, successor raft.NodeID) {
 	ctx, cancel := context.WithTimeout(ctx, handoverTimeout)
 	defer cancel()
-	for s.backend.Info().Leads() && s.monitor.IsResponding(successor) {
+	for s.backend.Info().Leads() && s.monitor.IsInContact(successor) {
 		err := s.backend.Node().TransferLeadership(ctx, successor)
 		if errors.Is(err, raft.ErrUnknownMember) || !Pause(ctx, retryPause) {
 			return

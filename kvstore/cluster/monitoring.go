@@ -2,7 +2,9 @@ package cluster
 
 import (
 	"context"
+	"encoding/json"
 	"io"
+	"net/http"
 	"sync"
 	"time"
 
@@ -61,6 +63,27 @@ func (s *Server) Observe(ctx context.Context) {
 // queryHistory sends the monitor's query to a peer, where it continues in Monitor.ServeHistory.
 func (s *Server) queryHistory(ctx context.Context, peer raft.NodeID, query monitor.HistoryQuery) ([]byte, error) {
 	return s.callPeer(ctx, peer, readHistory, JSON(query))
+}
+
+// pollOnRaftConn fetches a peer's state on the Raft connection. It asks for no history, which could be
+// long enough to delay the heartbeats.
+func (s *Server) pollOnRaftConn(peer raft.NodeID) (monitor.HistoryReply, error) {
+	var state monitor.HistoryReply
+	querier, canQuery := s.backend.(raftConnQuerier)
+	if !canQuery {
+		return state, monitor.ErrNotDelivered
+	}
+	request := encodeRequest(readHistory, JSON(monitor.HistoryQuery{}))
+	reply, err := querier.QueryOnRaftConn(peer, request)
+	if err != nil {
+		return state, err
+	}
+	status, body := ReadReply(reply)
+	if status != http.StatusOK {
+		return state, decodeError(status, body)
+	}
+	err = json.Unmarshal(body, &state)
+	return state, err
 }
 
 // WriteFigures writes this node's request and storage metrics in the Prometheus text format.

@@ -25,7 +25,8 @@ import (
 // A Backend may also have a method Refusal(raft.NodeID) string, which returns the reason why the
 // handshake with a running peer fails. Server.Report includes that reason. And it may have a method
 // TestDisk() (time.Duration, error), which times an fsync. A node then supports a handover only if its
-// disk works.
+// disk works. If it has the method QueryOnRaftConn of rpc.Client, a leader finds a successor even
+// while Ask reaches nobody.
 type Backend interface {
 	// Info returns the local state. It must not block, because every request calls it.
 	Info() Info
@@ -47,6 +48,12 @@ type Backend interface {
 type addressProber interface {
 	// Connect returns nil if any process accepts a connection at addr.
 	Connect(ctx context.Context, addr string) error
+}
+
+// raftConnQuerier is an optional extension of Backend, which sends a message as Backend.Ask does, but
+// on the connection that carries the heartbeats.
+type raftConnQuerier interface {
+	QueryOnRaftConn(to raft.NodeID, message []byte) (reply []byte, err error)
 }
 
 // RaftNode is the part of node.Node that a Server needs. Each method fails with an error of package
@@ -133,15 +140,16 @@ func New(o Options) *Server {
 		o.History = history.New(o.Backend.Info().Name)
 	}
 	s.monitor = &monitor.Monitor{
-		Backend:    o.Backend,
-		Store:      o.Store,
-		History:    o.History,
-		Metrics:    monitor.NewMetrics(),
-		Release:    Release,
-		Stopping:   s.StopsSoon,
-		StallLimit: WriteDeadline,
-		Quota:      max(o.Quota, 0),
-		Call:       s.queryHistory,
+		Backend:        o.Backend,
+		Store:          o.Store,
+		History:        o.History,
+		Metrics:        monitor.NewMetrics(),
+		Release:        Release,
+		Stopping:       s.StopsSoon,
+		StallLimit:     WriteDeadline,
+		Quota:          max(o.Quota, 0),
+		Call:           s.queryHistory,
+		PollOnRaftConn: s.pollOnRaftConn,
 	}
 	s.draining, s.drain = context.WithCancel(context.Background())
 	return s

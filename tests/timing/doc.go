@@ -7,6 +7,7 @@
 //   - failover_test.go: the table of "make failover".
 //   - elections_test.go: what causes an election, and what must not.
 //   - firewall_test.go: when a leader gives way because its followers cannot connect to it.
+//   - sparedheartbeats_test.go: a firewall that cuts everything but the leader's heartbeats.
 //   - longtimeout_test.go: what --election-timeout changes, and what it must not change.
 //   - status_test.go: what status says right after a failure.
 //   - load_test.go: latency under load.

@@ -119,10 +119,43 @@ func (mon *Monitor) canTakeOver(info Info) bool {
 func (mon *Monitor) Successor(info Info) raft.NodeID {
 	committed := mon.observed(info.Name).previousCommit
 	for _, peer := range info.Peers {
-		o := mon.observed(peer.ID.Name())
-		if o.responding && o.canTakeOver && o.status.Term == info.Term && peer.MatchIndex >= committed {
+		if mon.hasOffered(peer.ID, info.Term) && peer.MatchIndex >= committed {
 			return peer.ID
 		}
 	}
 	return ""
+}
+
+// hasOffered reports whether a follower's latest response says that it can take over in the given term.
+func (mon *Monitor) hasOffered(peer raft.NodeID, term raft.Term) bool {
+	if mon.hasOnlyRaftConn(peer) {
+		offeredTerm, _ := mon.offers.Load(peer)
+		return offeredTerm == term
+	}
+	o := mon.observed(peer.Name())
+	return o.responding && o.canTakeOver && o.status.Term == term
+}
+
+// hasOnlyRaftConn reports whether the latest poll of a peer found no connection, although the Raft connection
+// is open. A stateful firewall may spare only that connection.
+func (mon *Monitor) hasOnlyRaftConn(peer raft.NodeID) bool {
+	o := mon.observed(peer.Name())
+	return !o.responding && o.disconnected && mon.Backend.Reachable(peer)
+}
+
+// askForOffer asks a follower on the Raft connection whether it can take over. Otherwise a leader that cannot
+// poll would find no successor, while its heartbeats prevent an election. The response does not count as an
+// observation, because the status must keep showing that a connection is missing.
+func (mon *Monitor) askForOffer(peer raft.NodeID) {
+	reply, err := mon.PollOnRaftConn(peer)
+	if err != nil || !reply.CanTakeOver {
+		mon.offers.Delete(peer)
+		return
+	}
+	mon.offers.Store(peer, reply.Status.Term)
+}
+
+// IsInContact reports whether this leader still reaches a follower, with its polls or only with its heartbeats.
+func (mon *Monitor) IsInContact(peer raft.NodeID) bool {
+	return mon.IsResponding(peer) || mon.hasOnlyRaftConn(peer)
 }

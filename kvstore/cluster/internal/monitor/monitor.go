@@ -38,8 +38,11 @@ type Monitor struct {
 	// Call sends a query to a peer's ServeHistory, and returns the peer's HistoryReply in JSON. It
 	// returns ErrNotDelivered if the query did not arrive.
 	Call func(ctx context.Context, to raft.NodeID, q HistoryQuery) ([]byte, error)
+	// PollOnRaftConn fetches a peer's reply to an empty query, on the connection that carries the heartbeats.
+	PollOnRaftConn func(to raft.NodeID) (HistoryReply, error)
 
 	observations  sync.Map // maps a node's name to its latest observation
+	offers        sync.Map // maps a follower's raft.NodeID to the term in which it can take over: see askForOffer
 	quotas        sync.Map // maps a peer's raft.NodeID to its last reported quota
 	lostData      sync.Map // maps a raft.NodeID to the time of its last NoteLostData
 	storageWarned bool     // set while the warning of LogStorage is in effect
@@ -110,6 +113,11 @@ func (mon *Monitor) Sample(ctx context.Context, polls *sync.WaitGroup) {
 			// A firewall that spares open connections shows only after a restart, so a node must not
 			// assume that it can connect.
 			mon.observations.LoadOrStore(m.Name(), observation{disconnected: true})
+			if info.Leads() && mon.hasOnlyRaftConn(m.ID) {
+				polls.Go(func() { mon.askForOffer(m.ID) })
+			} else {
+				mon.offers.Delete(m.ID)
+			}
 			polls.Go(func() { mon.observe(ctx, m) })
 		}
 	}
