@@ -34,7 +34,7 @@ func evictSession(n *Nemesis, order []int) {
 	}
 	n.awaitFreshConnections()
 	leader := n.leader()
-	followers := slices.DeleteFunc(order, func(node int) bool { return node == leader })
+	followers := slices.DeleteFunc(slices.Clone(order), func(node int) bool { return node == leader })
 	idle, restarted := followers[0], followers[1]
 	// The drill borrows the checks of overload.go. In a burst that is within its limit, each write must succeed, and the
 	// ledger's audit verifies that each write took effect once.
