@@ -170,8 +170,8 @@ func (c *Client) AppendEntries(to raft.NodeID, a raft.AppendEntriesArgs, done fu
 		timeout += c.opts.SyncTimeout
 	}
 	c.start(to, forRaft, call, timeout)
-	if len(a.Entries) == 0 { // A follower that is receiving a snapshot gets only heartbeats.
-		c.checkSnapshotConn(to)
+	if len(a.Entries) == 0 {
+		c.checkSnapshotConn(to) // The heartbeats serve as the timer for this check.
 	}
 }
 
@@ -191,7 +191,8 @@ func (c *Client) InstallSnapshot(to raft.NodeID, a raft.InstallSnapshotArgs, don
 	kind := forSnapshots
 	if c.chunkNeedsRaftConn(to) {
 		kind = forRaft
-		c.ping(to, forSnapshots, snapshotTimeout, func() {}) // This dials again, for the later chunks.
+		// The ping dials the snapshot connection again for later chunks, unless its sender is backing off.
+		c.ping(to, forSnapshots, snapshotTimeout, func() {})
 	}
 	c.start(to, kind, call, snapshotTimeout)
 }

@@ -60,13 +60,17 @@ func (c *Client) ClientRequest(ctx context.Context, to raft.NodeID, request []by
 // Options.CallTimeout. It reaches a peer even if a firewall has spared only that connection. The request
 // and its reply must be short, because heartbeats wait behind them. The request must change nothing,
 // because an error does not say whether it has arrived.
-func (c *Client) QueryOnRaftConn(to raft.NodeID, request []byte) (reply []byte, err error) {
+func (c *Client) QueryOnRaftConn(ctx context.Context, to raft.NodeID, request []byte) (reply []byte, err error) {
 	ended := make(chan struct{})
 	call := newCall(kindClientRequestArgs, request, encodeRaw, decodeRaw, func(r []byte, e error) {
 		reply, err = r, e
 		close(ended)
 	})
-	c.start(to, forRaft, call, c.opts.CallTimeout)
+	s := c.start(to, forRaft, call, c.opts.CallTimeout)
+	if s != nil {
+		stopWatching := context.AfterFunc(ctx, func() { s.fail(call, ctx.Err()) })
+		defer stopWatching()
+	}
 	<-ended
 	return reply, err
 }

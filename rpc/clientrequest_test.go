@@ -162,3 +162,16 @@ func TestRequestToANonMemberFails(t *testing.T) {
 
 	assert.ErrorIs(t, err, errNotMember)
 }
+
+func TestQueryOnTheRaftConnectionEndsWithItsContext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, network := newClientWithoutServer(t)
+		network.serveOnlyHandshakes(t)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+		defer cancel()
+
+		_, err := client.QueryOnRaftConn(ctx, node2, []byte("query"))
+
+		assert.ErrorIs(t, err, context.DeadlineExceeded)
+	})
+}

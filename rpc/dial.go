@@ -20,6 +20,7 @@ import (
 // connect opens a connection to the peer's configured address. If that fails, the peer may have
 // moved, so it then tries the fallback address that Client.Moved recorded.
 func (s *sender) connect() error {
+	began := time.Now()
 	err := s.connectTo(s.addr)
 	if err == nil {
 		s.client.advertisedAddrs.Delete(s.peer)
@@ -32,6 +33,9 @@ func (s *sender) connect() error {
 	if !hasMoved && errors.Is(err, syscall.ECONNREFUSED) && s.client.opts.OnRefused != nil {
 		s.client.opts.OnRefused(s.peer)
 	}
+	s.mu.Lock()
+	s.failedDialAt = began
+	s.mu.Unlock()
 	return err // Report the failure at the configured address.
 }
 
@@ -85,7 +89,9 @@ func (s *sender) connectTo(addr string) error {
 	conn.flow = newFlowControl(s.kind, &s.client.flow)
 	s.connAddr = addr
 	s.conn = conn // From here on, sender.close closes the connection.
-	s.lastReceived = time.Now()
+	s.connectedAt = time.Now()
+	s.lastReceived = s.connectedAt
+	s.failedDialAt = time.Time{}
 	s.client.wg.Add(1) // for net/rpc's reader goroutine; stopReading calls wg.Done
 	conn.rpc = netrpc.NewClientWithCodec(conn)
 	return nil

@@ -45,12 +45,12 @@ const (
 )
 
 // A connKind says what a connection carries. Snapshot chunks and client requests have their own
-// connections, so that they do not delay heartbeats. On a shared connection, a slow snapshot
-// transfer would cause one election after another (hashicorp/raft#541).
+// connections, so that they do not delay heartbeats. On a shared connection without fragments, a slow
+// snapshot transfer would cause one election after another (hashicorp/raft#541).
 type connKind uint64
 
 const (
-	forRaft connKind = iota // every Raft RPC except InstallSnapshot
+	forRaft connKind = iota // every Raft RPC, but InstallSnapshot only as a fallback (see snapshotconn.go)
 	forSnapshots
 	forClientRequests
 )

@@ -177,3 +177,19 @@ func TestChunksUseTheRaftConnectionUntilTheirOwnCanBeOpened(t *testing.T) {
 		assert.False(t, client.chunkNeedsRaftConn(node2))
 	})
 }
+
+func TestChunksKeepTheirOwnConnectionAfterTheirReceiverWasDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, network := newClientWithoutServer(t)
+		network.Close()
+		_, err := callAndWait(client.InstallSnapshot, largestChunk())
+		require.Error(t, err)
+		time.Sleep(time.Second)
+
+		network.listen(t)
+		serve(t, newServer(stubHandler{}), network)
+		require.NoError(t, sendHeartbeat(client))
+
+		assert.False(t, client.chunkNeedsRaftConn(node2))
+	})
+}

@@ -41,22 +41,31 @@ func (s *sender) needsPing() bool {
 	return newest.kind == kindInstallSnapshotArgs && time.Since(s.lastReceived) >= pingInterval
 }
 
-// chunkNeedsRaftConn reports whether the snapshot connection could not be opened, and the Raft
-// connection can replace it. That takes fragments, between which the heartbeats can pass.
+// chunkNeedsRaftConn reports whether a dial of the snapshot connection has failed while the Raft
+// connection was open. An earlier failure does not count, because the peer may simply have been down.
+// The Raft connection must support fragments, so that heartbeats can pass between the parts of a chunk.
 func (c *Client) chunkNeedsRaftConn(to raft.NodeID) bool {
 	snapshotSender := c.existingSender(to, forSnapshots)
-	if snapshotSender == nil || !snapshotSender.hasFailedToConnect() {
+	raftSender := c.existingSender(to, forRaft)
+	if snapshotSender == nil || raftSender == nil {
 		return false
 	}
-	raftSender := c.existingSender(to, forRaft)
-	return raftSender != nil && raftSender.canFragment()
+	dialedAt, hasFailed := snapshotSender.failedDial()
+	return hasFailed && raftSender.isConnectedSince(dialedAt) && raftSender.canFragment()
 }
 
-// hasFailedToConnect reports whether the sender has backed off, and has not connected since.
-func (s *sender) hasFailedToConnect() bool {
+// failedDial reports whether the latest completed dial has failed, and if so, when it began.
+func (s *sender) failedDial() (began time.Time, hasFailed bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.conn == nil && s.nextDial.After(s.lastReceived)
+	return s.failedDialAt, !s.failedDialAt.IsZero()
+}
+
+// isConnectedSince reports whether the current connection was already open at the given time.
+func (s *sender) isConnectedSince(t time.Time) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.conn != nil && !s.connectedAt.After(t)
 }
 
 // canFragment reports whether the connection is open, and its protocol version has fragments.

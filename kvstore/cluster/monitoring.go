@@ -67,14 +67,14 @@ func (s *Server) queryHistory(ctx context.Context, peer raft.NodeID, query monit
 
 // pollOnRaftConn fetches a peer's state on the Raft connection. It asks for no history, which could be
 // long enough to delay the heartbeats.
-func (s *Server) pollOnRaftConn(peer raft.NodeID) (monitor.HistoryReply, error) {
+func (s *Server) pollOnRaftConn(ctx context.Context, peer raft.NodeID) (monitor.HistoryReply, error) {
 	var state monitor.HistoryReply
 	querier, canQuery := s.backend.(raftConnQuerier)
 	if !canQuery {
 		return state, monitor.ErrNotDelivered
 	}
 	request := encodeRequest(readHistory, JSON(monitor.HistoryQuery{}))
-	reply, err := querier.QueryOnRaftConn(peer, request)
+	reply, err := querier.QueryOnRaftConn(ctx, peer, request)
 	if err != nil {
 		return state, err
 	}

@@ -53,7 +53,7 @@ type addressProber interface {
 // raftConnQuerier is an optional extension of Backend, which sends a message as Backend.Ask does, but
 // on the connection that carries the heartbeats.
 type raftConnQuerier interface {
-	QueryOnRaftConn(to raft.NodeID, message []byte) (reply []byte, err error)
+	QueryOnRaftConn(ctx context.Context, to raft.NodeID, message []byte) (reply []byte, err error)
 }
 
 // RaftNode is the part of node.Node that a Server needs. Each method fails with an error of package

@@ -59,7 +59,7 @@ func TestLeaderGivesWayIfOnlyItsHeartbeatsPass(t *testing.T) {
 func TestFollowerGetsASnapshotIfOnlyTheHeartbeatsPass(t *testing.T) {
 	const (
 		snapshotBytes = 4 << 10
-		writes        = 200 // The leader sends fewer requests than this to a follower that acknowledges none.
+		writes        = 200 // This overfills the leader's pipeline to node3, so the later entries are compacted unsent.
 	)
 	snapshotOften := func(_ int, config *dbdbtest.ServeConfig) { config.SnapshotBytes = snapshotBytes }
 	largeWrite := simcluster.Request{Method: "PUT", Path: "/v1/kv/x", Body: strings.Repeat("v", snapshotBytes)}

@@ -138,8 +138,8 @@ func (b *backend) Ask(ctx context.Context, to raft.NodeID, message []byte) ([]by
 	return b.member.Load().peers.ClientRequest(ctx, to, message)
 }
 
-func (b *backend) QueryOnRaftConn(to raft.NodeID, message []byte) ([]byte, error) {
-	return b.member.Load().peers.QueryOnRaftConn(to, message)
+func (b *backend) QueryOnRaftConn(ctx context.Context, to raft.NodeID, message []byte) ([]byte, error) {
+	return b.member.Load().peers.QueryOnRaftConn(ctx, to, message)
 }
 
 func (b *backend) Connect(ctx context.Context, addr string) error {

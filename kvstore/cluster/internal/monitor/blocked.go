@@ -17,7 +17,8 @@ import (
 // carry the news in two steps:
 //
 //  1. A blocked voter learns that it could serve a majority which the leader does not serve (canTakeOver).
-//  2. The leader learns of that voter, and transfers its leadership (Successor).
+//  2. The leader learns of that voter's offer, and transfers its leadership (Successor). If the firewall
+//     cuts the leader's polls too, the leader asks on the connection for its heartbeats (askForOffer).
 
 // ProbeTimeout is how long a node may take to accept a new connection. With a --cluster-key, that
 // needs three round trips, and each may take up to 600 ms.
@@ -136,8 +137,8 @@ func (mon *Monitor) hasOffered(peer raft.NodeID, term raft.Term) bool {
 	return o.responding && o.canTakeOver && o.status.Term == term
 }
 
-// hasOnlyRaftConn reports whether the latest poll of a peer found no connection, although the Raft connection
-// is open. A stateful firewall may spare only that connection.
+// hasOnlyRaftConn reports whether the latest poll of a peer could not open the connection for client requests,
+// although the Raft connection is open. A stateful firewall may spare only the Raft connection.
 func (mon *Monitor) hasOnlyRaftConn(peer raft.NodeID) bool {
 	o := mon.observed(peer.Name())
 	return !o.responding && o.disconnected && mon.Backend.Reachable(peer)
@@ -146,8 +147,10 @@ func (mon *Monitor) hasOnlyRaftConn(peer raft.NodeID) bool {
 // askForOffer asks a follower on the Raft connection whether it can take over. Otherwise a leader that cannot
 // poll would find no successor, while its heartbeats prevent an election. The response does not count as an
 // observation, because the status must keep showing that a connection is missing.
-func (mon *Monitor) askForOffer(peer raft.NodeID) {
-	reply, err := mon.PollOnRaftConn(peer)
+func (mon *Monitor) askForOffer(ctx context.Context, peer raft.NodeID) {
+	ctx, cancel := context.WithTimeout(ctx, PollTimeout)
+	defer cancel()
+	reply, err := mon.PollOnRaftConn(ctx, peer)
 	if err != nil || !reply.CanTakeOver {
 		mon.offers.Delete(peer)
 		return

@@ -39,7 +39,7 @@ type Monitor struct {
 	// returns ErrNotDelivered if the query did not arrive.
 	Call func(ctx context.Context, to raft.NodeID, q HistoryQuery) ([]byte, error)
 	// PollOnRaftConn fetches a peer's reply to an empty query, on the connection that carries the heartbeats.
-	PollOnRaftConn func(to raft.NodeID) (HistoryReply, error)
+	PollOnRaftConn func(ctx context.Context, to raft.NodeID) (HistoryReply, error)
 
 	observations  sync.Map // maps a node's name to its latest observation
 	offers        sync.Map // maps a follower's raft.NodeID to the term in which it can take over: see askForOffer
@@ -114,7 +114,7 @@ func (mon *Monitor) Sample(ctx context.Context, polls *sync.WaitGroup) {
 			// assume that it can connect.
 			mon.observations.LoadOrStore(m.Name(), observation{disconnected: true})
 			if info.Leads() && mon.hasOnlyRaftConn(m.ID) {
-				polls.Go(func() { mon.askForOffer(m.ID) })
+				polls.Go(func() { mon.askForOffer(ctx, m.ID) })
 			} else {
 				mon.offers.Delete(m.ID)
 			}
