@@ -6,6 +6,7 @@
 //   - roundtrips_test.go: counting the round trips and fsyncs of each kind of request.
 //   - failover_test.go: the table of "make failover".
 //   - elections_test.go: what causes an election, and what must not.
+//   - stall_test.go: how long a leader waits for the disks of its followers.
 //   - firewall_test.go: when a leader gives way because its followers cannot connect to it.
 //   - sparedheartbeats_test.go: a firewall that cuts everything but the leader's heartbeats.
 //   - longtimeout_test.go: what --election-timeout changes, and what it must not change.
