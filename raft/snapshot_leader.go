@@ -23,11 +23,12 @@ type outgoingSnapshot struct {
 // chunks. The longest wait is 127 heartbeats, or about six seconds by default.
 const maxRestartDoublings = 7
 
-// continueAt records the offset that the follower needs next. A lower offset than before means that
-// the follower has lost chunks. The leader resends at once after the first loss, and waits 1, 3, 7,
-// … heartbeats after later losses, because the follower's disk may be full or broken.
+// continueAt records the offset that the follower needs next. A follower that asks for the first
+// chunk again, or for a lower offset than before, has lost chunks. The leader resends at once after
+// the first loss, and waits 1, 3, 7, … heartbeats after later losses, because the follower's disk
+// may be full or broken.
 func (s *outgoingSnapshot) continueAt(offset, size uint64) {
-	if offset < s.offset {
+	if offset == 0 || offset < s.offset {
 		s.backoffHeartbeats = 1<<min(s.restarts, maxRestartDoublings) - 1
 		s.restarts++
 	}

@@ -9,6 +9,7 @@
 //   - stall_test.go: how long a leader waits for the disks of its followers.
 //   - firewall_test.go: when a leader gives way because its followers cannot connect to it.
 //   - sparedheartbeats_test.go: a firewall that cuts everything but the leader's heartbeats.
+//   - fulldisk_test.go: a follower that cannot store the leader's snapshot.
 //   - longtimeout_test.go: what --election-timeout changes, and what it must not change.
 //   - status_test.go: what status says right after a failure.
 //   - load_test.go: latency under load.
