@@ -68,7 +68,7 @@ func testAlerts(t *testing.T, cases string) {
 }
 
 // At first all nodes run. Then node3 is down, then node2 too, and then all of them.
-// In the second case, node1 restarts briefly, node3 dies, and later node2 hears no leader.
+// In the second case, node1 restarts briefly, node3 dies, and later node2 runs but is not ready.
 func TestSampleAlertsFire(t *testing.T) {
 	testAlerts(t, `
   - interval: 1m
@@ -86,7 +86,7 @@ func TestSampleAlertsFire(t *testing.T) {
       - {series: 'up{job="dbdb", instance="node1"}', values: '1 0 1 1 1 1 1 1 1 1'}
       - {series: 'up{job="dbdb", instance="node3"}', values: '1 1 1 0 0 0 1 1 1 1'}
       - {series: 'up{job="other", instance="web"}', values: '0 0 0 0 0 0 0 0 0 0'}
-      - {series: 'dbdb_has_leader{job="dbdb", instance="node2"}', values: '1 1 1 1 1 1 1 0 0 0'}
+      - {series: 'dbdb_ready{job="dbdb", instance="node2"}', values: '1 1 1 1 1 1 1 0 0 0'}
     alert_rule_test:
       - {alertname: DbdbNodeDown, eval_time: 1m}
       - {alertname: DbdbNodeDown, eval_time: 5m, exp_alerts: [{exp_labels: {job: dbdb, instance: node3}}]}
@@ -123,6 +123,21 @@ func TestRestartedMemberThatBecomesTheLeaderRaisesNoAlert(t *testing.T) {
       - {alertname: DbdbNodeDown, eval_time: 3m}
       - {alertname: DbdbNodeDown, eval_time: 4m}
       - {alertname: DbdbNodeDown, eval_time: 5m}
+`)
+}
+
+// Each node is unready while it drains, is then down, and is unready again while it catches up.
+func TestRollingRestartRaisesNoAlert(t *testing.T) {
+	testAlerts(t, `
+  - interval: 30s
+    input_series:
+      - {series: 'up{job="dbdb", instance="node1"}', values: '1 1 0 1 1 1 1 1'}
+      - {series: 'up{job="dbdb", instance="node2"}', values: '1 1 1 1 1 0 1 1'}
+      - {series: 'dbdb_ready{job="dbdb", instance="node1"}', values: '1 0 stale 0 1 1 1 1'}
+      - {series: 'dbdb_ready{job="dbdb", instance="node2"}', values: '1 1 1 1 0 stale 0 1'}
+      - {series: 'dbdb_has_leader{job="dbdb", instance="node3"}', values: '1x7'}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[5m])', eval_time: 4m}
 `)
 }
 
