@@ -161,6 +161,27 @@ func TestChunkMayWaitForADiskLongerThanAPingMayTake(t *testing.T) {
 	})
 }
 
+// The freeze silences both connections, so it does not show that the snapshot connection is broken.
+func TestChunkSurvivesAFreezeOfItsReceiver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := newNetworkWithServer(t, stubHandler{})
+		network.setLink(simnet.Link{Bandwidth: 1_000_000}) // The largest chunk takes over 8 s.
+		clientProcess := network.simulated.Start(simnet.Host(2))
+		client := newClient(t, listenerAddr, Options{Dial: clientProcess.Dial})
+		const frozenFor = snapshotPingTimeout + time.Second
+		time.AfterFunc(time.Second, func() { network.process.Pause(true) })
+		time.AfterFunc(time.Second+frozenFor, func() { network.process.Pause(false) })
+
+		chunk := startCall(client.InstallSnapshot, largestChunk())
+		for len(chunk) == 0 {
+			startCall(client.AppendEntries, heartbeat())
+			time.Sleep(50 * time.Millisecond)
+		}
+
+		assert.NoError(t, awaitError(chunk))
+	})
+}
+
 func TestChunksUseTheRaftConnectionUntilTheirOwnCanBeOpened(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client, firewall := newClientBehindFirewall(t)
@@ -174,6 +195,22 @@ func TestChunksUseTheRaftConnectionUntilTheirOwnCanBeOpened(t *testing.T) {
 		firewall.isDropping.Store(false)
 		err = sendChunkAmidHeartbeats(t, client)
 		require.NoError(t, err)
+		assert.False(t, client.chunkNeedsRaftConn(node2))
+	})
+}
+
+// The oldest protocol version has no fragments, so the heartbeats would wait behind a whole chunk.
+func TestChunksAvoidARaftConnectionWithoutFragments(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, network := newClientWithoutServer(t)
+		go serveOldestVersion(t, network) // It accepts only the Raft connection.
+		startCall(client.AppendEntries, heartbeat())
+		synctest.Wait()
+		network.Close()
+		_, err := callAndWait(client.InstallSnapshot, largestChunk())
+		require.Error(t, err)
+		require.True(t, client.Reachable(node2))
+
 		assert.False(t, client.chunkNeedsRaftConn(node2))
 	})
 }

@@ -10,8 +10,9 @@ import (
 // that connection and spare the Raft connection. The follower would then never catch up. It would not
 // help to elect another leader either, because it still hears the heartbeats.
 
-// snapshotPingTimeout applies to a ping on the snapshot connection. It is longer than a heartbeat's
-// timeout, because closing a connection that has only lost a few packets wastes a whole chunk.
+// snapshotPingTimeout applies to a ping on the snapshot connection while the Raft connection works. It
+// is longer than a heartbeat's timeout, because closing a connection that has only lost a few packets
+// wastes a whole chunk.
 const snapshotPingTimeout = 3 * time.Second
 
 // checkSnapshotConn pings the snapshot connection if a chunk is waiting there and nothing arrives. The
@@ -19,14 +20,35 @@ const snapshotPingTimeout = 3 * time.Second
 // timeout. If the peer's machine has rebooted, the ping makes it reset the connection at once.
 func (c *Client) checkSnapshotConn(to raft.NodeID) {
 	s := c.existingSender(to, forSnapshots)
-	if s == nil || !s.needsPing() {
+	if s == nil {
 		return
 	}
-	timeout := snapshotPingTimeout
-	if !s.canFragment() {
-		timeout = snapshotTimeout // The ping has to wait behind the whole chunk.
+	if s.needsPing() {
+		c.ping(to, forSnapshots, snapshotTimeout, func() {})
 	}
-	c.ping(to, forSnapshots, timeout, func() {})
+	if !s.canFragment() {
+		return // The ping has to wait behind the whole chunk.
+	}
+	// A frozen peer or a cut link silences both connections, and the chunk can continue afterward. The
+	// heartbeats' timeout then closes the Raft connection. So only the time since it opened counts.
+	cutoff := time.Now().Add(-snapshotPingTimeout)
+	raftSender := c.existingSender(to, forRaft)
+	if raftSender != nil && raftSender.isConnectedSince(cutoff) {
+		s.expirePingsBefore(cutoff)
+	}
+}
+
+// expirePingsBefore ends the wait for the pings that were queued before t. sender.expire then closes
+// the connection, unless something has arrived since.
+func (s *sender) expirePingsBefore(t time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, c := range s.pending {
+		if c.kind == kindClientRequestArgs && c.queuedAt.Before(t) {
+			c.deadline = time.Now()
+			s.armTimer(c.deadline)
+		}
+	}
 }
 
 // needsPing reports whether the newest pending call is a chunk, and the open connection has received
