@@ -79,13 +79,24 @@ func TestReplacedFileInheritsNoACLFromItsDirectory(t *testing.T) {
 	assert.Nil(t, aclOf(t, old.Name()))
 }
 
+func TestBackupKeepsTheACLOfAFileThatIsRenamedMeanwhile(t *testing.T) {
+	old, _ := createWithMode(t, 0o600)
+	acl := shareWithOneUser(t, old.Name(), aclAttribute)
+	rotate := func(*os.File) error { return os.Rename(old.Name(), old.Name()+".yesterday") }
+
+	err := replaceFile(old.Name(), io.Discard, rotate)
+
+	require.NoError(t, err)
+	assert.Equal(t, acl, aclOf(t, old.Name()))
+}
+
 // fileWithoutACLs has an invalid descriptor, so each change of its ACL fails.
 type fileWithoutACLs struct{ *os.File }
 
 func (fileWithoutACLs) Fd() uintptr { return ^uintptr(0) }
 
 func TestOnlyTheOwnerHasAccessIfTheACLIsLost(t *testing.T) {
-	for _, cause := range []string{"denied ACL", "different group"} {
+	for _, cause := range []string{"denied ACL", "different group", "renamed file"} {
 		t.Run(cause, func(t *testing.T) {
 			old, _ := createWithMode(t, 0o600)
 			shareWithOneUser(t, old.Name(), aclAttribute)
@@ -93,10 +104,15 @@ func TestOnlyTheOwnerHasAccessIfTheACLIsLost(t *testing.T) {
 			oldInfo, err := old.Stat()
 			require.NoError(t, err)
 			f, _ := createWithMode(t, 0o600)
-			var restricted ownedFile = fileWithoutACLs{f}
-			if cause == "different group" {
+			var restricted ownedFile = f
+			switch cause {
+			case "denied ACL":
+				restricted = fileWithoutACLs{f}
+			case "different group":
 				oldInfo.Sys().(*syscall.Stat_t).Gid++
 				restricted = fileWithoutChown{f}
+			case "renamed file":
+				require.NoError(t, os.Rename(old.Name(), old.Name()+".yesterday"))
 			}
 			var stderr strings.Builder
 
