@@ -84,6 +84,9 @@ type StateMachine interface {
 
 	// Snapshot returns the current state. Another goroutine writes the returned state to disk while
 	// Apply continues, so later commands must not change it (§7).
+	//
+	// WriteTo must count the bytes that it writes, even if it uses an encoder such as gob. The count
+	// sets the rate of snapshots: with 0, even a huge state is written after each Config.SnapshotBytes.
 	Snapshot() io.WriterTo
 	// Restore reads a state that Snapshot produced. It may run on another goroutine, so it must not
 	// change the current state. It returns a function that installs the new state, and the replica

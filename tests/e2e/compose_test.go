@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	dbdb "dbdb/httpapi/client"
 	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/require"
@@ -50,6 +51,22 @@ func (c *composition) restore() {
 	app.awaitRecovery()
 }
 
+// upgrade replaces each container as the manual says, while a client holds a lock.
+func (c *composition) upgrade() {
+	client := newGoClient(c.t, dbdb.Config{Endpoints: addresses(c.servers)})
+	lease, err := client.Lock(c.t.Context(), "job", dbdb.LockOptions{})
+	require.NoError(c.t, err)
+	for _, s := range c.servers {
+		s.markDown()
+	}
+
+	section := manualSection(c.t, "deployment.md", "Docker Compose")
+	c.runScript(shellBlock.FindStringSubmatch(section)[1])
+
+	c.up()
+	require.NoError(c.t, lease.Context().Err(), "the lock must outlast the upgrade")
+}
+
 func TestDockerCompose(t *testing.T) {
 	needsFastMachine(t)
 	t.Parallel()
@@ -70,6 +87,9 @@ func TestDockerCompose(t *testing.T) {
 	c.stop(c.servers...)
 	c.run("down")
 	c.up()
+	kept("before")
+
+	c.upgrade()
 	kept("before")
 
 	// The others go on with another leader.
