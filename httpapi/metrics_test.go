@@ -126,7 +126,8 @@ func TestRestartedMemberThatBecomesTheLeaderRaisesNoAlert(t *testing.T) {
 `)
 }
 
-// Each node is unready while it drains, is then down, and is unready again while it catches up.
+// Each node is unready while it drains, is then down, and is unready again while it catches up. The series of
+// node3 keeps DbdbDoesNotServe quiet.
 func TestRollingRestartRaisesNoAlert(t *testing.T) {
 	testAlerts(t, `
   - interval: 30s

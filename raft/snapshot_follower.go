@@ -57,8 +57,8 @@ func (r *Raft) HandleInstallSnapshot(a InstallSnapshotArgs) (rep InstallSnapshot
 }
 
 // DropIncomingSnapshot tells the server that a chunk could not be stored, or that the received file
-// is corrupt. The leader will send the snapshot again from its beginning. Until then, Status keeps
-// reporting the transfer, because the server still needs the snapshot and cannot serve reads.
+// is corrupt. The leader will send the snapshot again from its beginning. Status keeps reporting the
+// transfer, because the server still needs the snapshot and cannot serve reads.
 func (r *Raft) DropIncomingSnapshot() { r.incoming.offset = 0 }
 
 // receivedSoFar returns how much of the leader's snapshot has arrived. It returns zero if the

@@ -24,9 +24,9 @@ type outgoingSnapshot struct {
 const maxRestartDoublings = 7
 
 // continueAt records the offset that the follower needs next. A follower that asks for the first
-// chunk again, or for a lower offset than before, has lost chunks. The leader resends at once after
-// the first loss, and waits 1, 3, 7, … heartbeats after later losses, because the follower's disk
-// may be full or broken.
+// chunk again, or for a lower offset than before, has lost chunks. After the first loss, the leader
+// resends at the next heartbeat. After later losses, it skips 1, 3, 7, … heartbeats, because the
+// follower's disk may be full or broken.
 func (s *outgoingSnapshot) continueAt(offset, size uint64) {
 	if offset == 0 || offset < s.offset {
 		s.backoffHeartbeats = 1<<min(s.restarts, maxRestartDoublings) - 1

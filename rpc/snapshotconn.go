@@ -29,8 +29,8 @@ func (c *Client) checkSnapshotConn(to raft.NodeID) {
 	if !s.canFragment() {
 		return // The ping has to wait behind the whole chunk.
 	}
-	// A frozen peer or a cut link silences both connections, and the chunk can continue afterward. The
-	// heartbeats' timeout then closes the Raft connection. So only the time since it opened counts.
+	// A frozen peer or a cut link silences both connections, and the chunk can continue afterward. Such
+	// a silence closes the Raft connection, so a ping expires early only if that connection has stayed open.
 	cutoff := time.Now().Add(-snapshotPingTimeout)
 	raftSender := c.existingSender(to, forRaft)
 	if raftSender != nil && raftSender.isConnectedSince(cutoff) {

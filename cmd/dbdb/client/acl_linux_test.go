@@ -96,7 +96,7 @@ type fileWithoutACLs struct{ *os.File }
 func (fileWithoutACLs) Fd() uintptr { return ^uintptr(0) }
 
 func TestOnlyTheOwnerHasAccessIfTheACLIsLost(t *testing.T) {
-	for _, cause := range []string{"denied ACL", "different group", "renamed file"} {
+	for _, cause := range []string{"denied ACL", "different group", "renamed file", "changed mode"} {
 		t.Run(cause, func(t *testing.T) {
 			old, _ := createWithMode(t, 0o600)
 			shareWithOneUser(t, old.Name(), aclAttribute)
@@ -113,6 +113,8 @@ func TestOnlyTheOwnerHasAccessIfTheACLIsLost(t *testing.T) {
 				restricted = fileWithoutChown{f}
 			case "renamed file":
 				require.NoError(t, os.Rename(old.Name(), old.Name()+".yesterday"))
+			case "changed mode":
+				require.NoError(t, old.Chmod(0o640))
 			}
 			var stderr strings.Builder
 
