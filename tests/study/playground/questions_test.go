@@ -115,7 +115,8 @@ func TestFilmOfFigure7FitsASmallWindow(t *testing.T) {
 
 func TestEachQuestionOpensItsAnswer(t *testing.T) {
 	answers := []string{ // in the order of the list
-		"a numbered period", "split votes rare", "later term", "as three do", "forgotten its vote", "safety never depends on timing",
+		"only the leader accepts writes", "a numbered period", "split votes rare", "later term", "as three do",
+		"forgotten its vote", "safety never depends on timing",
 		"two leaders, in different terms", "stuck", "although it was healthy", "cannot know that n1 is dead",
 		"safety depends on matchIndex", "lowers nextIndex until", "only if one conflicts",
 		"its own term", "voters compare last terms", "share a server", "before any follower learned", "Without the no-op", "although n2 has replaced it",
@@ -156,6 +157,9 @@ func TestSearchFindsWhatAStudentTypes(t *testing.T) {
 		"figure 7 who can become leader":                          "#logs",
 		"follower loses log entries after crash":                  "#what-if/reply-not-durable",
 		"joint consen":                                            "#lessons/11",
+		"why does raft need a leader":                             "#lessons/00/23",
+		"checkquorum":                                             "#election/20",
+		"prevlogindex":                                            "#replication/05",
 	} {
 		links := v.search(query)
 		assert.Contains(t, strings.Join(links[:min(3, len(links))], " "), link, query)
