@@ -266,9 +266,9 @@ func TestLessonsShowTheRightAnswers(t *testing.T) {
 		require.NoError(t, err)
 		film, questions := new(play.Camera).Film(string(text)), 0
 		for _, step := range film.Steps {
-			seen := strings.Join(step.Why, "\n")
+			seen := fmt.Sprint(step.Why)
 			for _, e := range step.Events {
-				seen += "\n" + e.Text
+				seen += "\n" + e.Text + "\n" + e.Account.Text
 			}
 			assert.Contains(t, seen, step.Key, "%s: %s", path, step.Command)
 			if q := step.Question; q != nil {

@@ -71,7 +71,7 @@ func (s *Stage) removeInFlight(m *Message) {
 // deliver ends a message's flight, and hands it to its receiver.
 func (s *Stage) deliver(m *Message) {
 	if s.Arriving != nil {
-		s.Arriving(m.Among(s.inFlight))
+		s.Arriving(m)
 	}
 	s.removeInFlight(m)
 	s.arrive(m)

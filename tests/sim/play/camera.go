@@ -30,9 +30,7 @@ type Camera struct {
 	steps   []Step   // the steps that the player has executed, without their narration
 	writes  []string // the distinct writes so far, such as x=1, whose count gives the next write its value
 
-	// These fields collect the output of the command that is running.
-	events []Event
-	why    []string // see Step.Why
+	events []Event // the events of the command that is running
 }
 
 // Request is the web UI's request for a film.
@@ -64,6 +62,9 @@ func (c *Camera) Serve(r Request) *Film {
 		scene := scenes[k]
 		step.Narration = narrate(scene.comments)
 		step.Quiet = scene.quiet && len(scene.comments) == 0 // A step with a text of its own is more than setup.
+		if step.Quiet {
+			step.Waves = nil
+		}
 		f.Steps = append(f.Steps, step)
 	}
 	if len(f.Steps) == len(scenes) {
@@ -134,12 +135,15 @@ func (c *Camera) isOver() bool { return c.player.Stage == nil || c.player.failed
 // ticks have already passed.
 func (c *Camera) play(command string, ticksDone int) Step {
 	c.events = []Event{}
-	c.why = []string{}
 	output := ""
+	var waves []Step
 	isRun := ticksOf(command) > 0 && c.player.Stage != nil
-	if isRun {
+	switch {
+	case isRun:
 		c.passTicks(ticksOf(command) - ticksDone)
-	} else {
+	case commandName(command) == "settle" && c.player.Stage != nil:
+		output, waves = c.settleInWaves(command)
+	default:
 		output = c.player.Do(command)
 	}
 	switch commandName(command) {
@@ -149,25 +153,48 @@ func (c *Camera) play(command string, ticksDone int) Step {
 		c.writes = nil
 	}
 
-	step := newStep(command, c.events)
+	step := c.stepNow(command, c.events)
+	step.Waves = waves
 	step.Idle = isRun && len(c.events) == 0
 	if HadNoEffect(output) {
 		step.Error = strings.TrimSpace(strings.TrimPrefix(output, errorPrefix))
 	}
-	if c.player.Stage != nil {
-		step.fillState(c.player.Stage)
-		if c.judgesClients {
-			step.Clients = c.player.Stage.JudgedClients()
-		}
-		c.why = append(c.why, c.witness.whyWaiting(step.Servers, c.events)...)
-	}
-	step.Why = c.why
 	if !c.isOver() {
 		nextValue := len(c.writes) + 1
 		hasCuts := len(step.Cuts) > 0
 		step.Moves = moves(c.player.Stage, nextValue, hasCuts)
 	}
 	return step
+}
+
+// stepNow returns a Step with the given events, and with the present state of the cluster.
+func (c *Camera) stepNow(command string, events []Event) Step {
+	step := newStep(command, events)
+	if c.player.Stage == nil {
+		return step
+	}
+	step.fillState(c.player.Stage)
+	if c.judgesClients {
+		step.Clients = c.player.Stage.JudgedClients()
+	}
+	step.Why = c.witness.whyWaiting(step.Servers, events)
+	return step
+}
+
+// settleInWaves executes a settle command, and records its waves (see Step.Waves).
+func (c *Camera) settleInWaves(command string) (output string, waves []Step) {
+	const maxWaves = 8 // Faulty servers may never stop sending.
+	stage := c.player.Stage
+	wave, firstEvent := slices.Clone(stage.InFlight()), 0
+	stage.Arriving = func(m *sim.Message) {
+		if !slices.Contains(wave, m) && len(waves) < maxWaves {
+			waves = append(waves, c.stepNow(command, c.events[firstEvent:]))
+			wave, firstEvent = slices.Clone(stage.InFlight()), len(c.events)
+		}
+	}
+	defer func() { stage.Arriving = nil }()
+	output = c.player.Do(command)
+	return output, waves
 }
 
 // noteWrite records the KEY=VALUE of a set command. It ignores a retry, so that the next write that the
@@ -203,15 +230,7 @@ func (c *Camera) passTicks(ticks int) {
 	}
 }
 
-// watch records an event. It explains a rejection at once, because the server's state may change
-// again before the command ends.
+// watch records an event.
 func (c *Camera) watch(e sim.StageEvent) {
 	c.events = append(c.events, c.witness.observe(c.player.Stage, e))
-	if !slices.Contains(rejections, e.Event.Rule) {
-		return
-	}
-	why := c.witness.whyRejected(e.Event, c.player.Stage.State(e.At.Number))
-	if why != "" && !slices.Contains(c.why, why) {
-		c.why = append(c.why, why)
-	}
 }

@@ -69,6 +69,7 @@
 //	moves.go           the commands that the web UI offers as buttons
 //	headline.go        the summary of a running cluster
 //	witness.go         the record of messages and votes, against which reasons are checked
+//	decisions.go       the comparisons behind a vote, a consistency check, a truncation or a commit
 //	accounts.go        why a server made a decision
 //	why.go             why a server rejected a request
 //	waiting.go         what a server is waiting for

@@ -34,9 +34,12 @@ type Step struct {
 	Clients   []sim.ClientState `json:"clients"`
 	Headline  []string          `json:"headline"` // whether the cluster can commit, and why (see headline.go)
 	InFlight  []Message         `json:"way"`
-	Cuts      [][2]int          `json:"cuts"`  // the blocked links, each as sender and receiver
-	Why       []string          `json:"why"`   // why servers rejected a request or are waiting (see why.go)
-	Moves     []Move            `json:"moves"` // the commands that the user can choose next
+	Cuts      [][2]int          `json:"cuts"`          // the blocked links, each as sender and receiver
+	Why       []Account         `json:"why,omitempty"` // what the servers are waiting for afterwards (see waiting.go)
+	Moves     []Move            `json:"moves"`         // the commands that the user can choose next
+	// Waves holds the moments within a "settle" command. A wave delivers the messages that were in flight when it
+	// began. The last wave is left out, because it ends in the state of the Step itself.
+	Waves []Step `json:"waves,omitempty"`
 }
 
 // Event is one thing that happened during a step. It is the JSON form of a sim.StageEvent.
@@ -59,8 +62,9 @@ type Event struct {
 	Index  int    `json:"index,omitempty"` // the log index that the rule concerns, if any
 	Source string `json:"src,omitempty"`   // the file and line that reported the rule
 
-	Response    *sim.Response `json:"response,omitempty"` // the result that a client or the operator got, if any
-	Explanation string        `json:"account,omitempty"`  // the server's decision and its reason (see accounts.go)
+	Response *sim.Response `json:"response,omitempty"` // the result that a client or the operator got, if any
+	Decision *Decision     `json:"decision,omitempty"` // the comparisons behind the rule (see decisions.go)
+	Account  Account       `json:"account,omitzero"`   // what the server did and why, in words (see accounts.go)
 }
 
 // Message is a message in flight.
@@ -136,7 +140,7 @@ func messageOf(s *sim.Stage, m *sim.Message) Message {
 	}
 }
 
-// eventOf returns the JSON form of an event. The witness (witness.go) adds the Explanation.
+// eventOf returns the JSON form of an event. The witness (witness.go) adds the Decision and the Account.
 func eventOf(e sim.StageEvent) Event {
 	event := Event{
 		Kind:      string(e.Kind),

@@ -36,15 +36,17 @@ func isOnlyVoter(n sim.ServerState) bool { return n.Voter && len(n.Voters) == 1 
 // playground's puzzles change the code that computes the quorum.
 func majorityOf(n sim.ServerState) int { return len(n.Voters)/2 + 1 }
 
-// isBehind reports whether a candidate's log is less up-to-date than the voter's log (§5.4.1). The event is the
-// voter's decision on the candidate's request.
-func isBehind(decision raft.Event, voter sim.ServerState) bool {
-	candidateLastIndex, candidateLastTerm := decision.Index, decision.Of
-	voterLastIndex, voterLastTerm := lastEntry(voter)
-	if candidateLastTerm != voterLastTerm {
-		return candidateLastTerm < voterLastTerm
+// knownCopies lists the voters' copies of entry i that a leader knows to be on disk.
+func knownCopies(leader sim.ServerState, i raft.Index) (copies []EntryRef) {
+	if leader.Voter && raft.Index(len(leader.Disk.Log)) >= i {
+		copies = append(copies, entryOf(leader, i))
 	}
-	return candidateLastIndex < voterLastIndex
+	for _, p := range leader.Peers {
+		if p.Voter && p.Match >= i {
+			copies = append(copies, EntryRef{string(p.Name), i, termAt(leader.Log, i)})
+		}
+	}
+	return copies
 }
 
 // lastEntry returns the index and the term of the last entry in the log of n, or zeros if the log is empty.

@@ -77,8 +77,7 @@ func (s Script) singleDeliveries() [][]string {
 		single := []string{line}
 		if name := commandName(line); name == "deliver" || name == "settle" {
 			single = nil
-			// The Stage calls Arriving for each message that it delivers, with the filters that select the message.
-			p.Stage.Arriving = func(which sim.Select) { single = append(single, "deliver "+which.String()) }
+			p.Stage.Arriving = func(m *sim.Message) { single = append(single, "deliver "+m.Among(p.Stage.InFlight()).String()) }
 		}
 		p.Do(line)
 		if p.Stage != nil {

@@ -10,11 +10,12 @@ import (
 )
 
 // This file explains to the playground's user what a server is waiting for after a command: votes, its
-// disk, or the replies that let it commit. A sentence with "although" points to a fault in the Raft code.
+// disk, or the replies that let it commit.
 
 // whyWaiting explains what each server is waiting for. It covers only servers at which one of the command's
 // events happened.
-func (w *witness) whyWaiting(servers []sim.ServerState, events []Event) (all []string) {
+func (w *witness) whyWaiting(servers []sim.ServerState, events []Event) []Account {
+	var all []Account
 	for _, n := range servers {
 		isInvolved := slices.ContainsFunc(events, func(e Event) bool { return e.At == n.Number })
 		if !isInvolved {
@@ -22,46 +23,43 @@ func (w *witness) whyWaiting(servers []sim.ServerState, events []Event) (all []s
 		}
 		switch n.Role {
 		case rolePreCandidate:
-			all = append(all, fmt.Sprintf("%s has %d of the %d pre-votes that it needs", n.Name, n.Votes, n.Quorum))
+			all = append(all, Account{Text: fmt.Sprintf("%s has %d of the %d pre-votes that it needs", n.Name, n.Votes, n.Quorum)})
 		case roleCandidate:
-			all = append(all, n.Name+" "+w.whyNotElected(n))
+			all = append(all, w.whyNotElected(n))
 		case roleFollower:
-			if why := whyNoReply(n, events); why != "" {
-				all = append(all, n.Name+" "+why)
-			}
+			all = append(all, whyNoReply(n, events))
 		case roleLeader:
-			all = append(all, whyUncommitted(n)...)
-			if why := whyFollowersLag(n, servers, events); why != "" {
-				all = append(all, why)
+			for _, text := range append(whyUncommitted(n), whyFollowersLag(n, servers, events)) {
+				all = append(all, Account{Text: text})
 			}
 		}
 	}
-	return all
+	return slices.DeleteFunc(all, func(a Account) bool { return a.Text == "" })
 }
 
 // whyNotElected explains what a candidate is waiting for: first its disk, to make its own vote durable, and then
 // the votes of other servers.
-func (w *witness) whyNotElected(n sim.ServerState) string {
+func (w *witness) whyNotElected(n sim.ServerState) Account {
 	ownVote, isCast := w.findVote(n.Name, n.Name, n.Term)
 	isDurable := n.Disk.Term == n.Term && n.Disk.Vote == n.Vote
 	waitsForDisk := isCast && !isDurable
 	switch {
 	case waitsForDisk && ownVote.isSent:
-		return "has requested votes, although its own vote is not durable"
+		return although(n.Name+" has requested votes", "its own vote is not durable")
 	case waitsForDisk && isOnlyVoter(n):
-		return "wins once its own vote is durable"
+		return Account{Text: n.Name + " wins once its own vote is durable"}
 	case waitsForDisk:
-		return "requests votes once its own vote is durable"
+		return Account{Text: n.Name + " requests votes once its own vote is durable"}
 	case n.Votes >= majorityOf(n):
-		const format = "is still a candidate, although it has counted the votes of %d of %d servers"
-		return fmt.Sprintf(format, n.Votes, len(n.Voters))
+		counted := fmt.Sprintf("it has counted the votes of %d of %d servers", n.Votes, len(n.Voters))
+		return although(n.Name+" is still a candidate", counted)
 	}
-	return fmt.Sprintf("has counted %d of the %d votes that it needs", n.Votes, n.Quorum)
+	return Account{Text: fmt.Sprintf("%s has counted %d of the %d votes that it needs", n.Name, n.Votes, n.Quorum)}
 }
 
-// whyNoReply explains what has become of the last message that a follower received during a command. It
-// returns "" unless the follower has unsynced state, for which its reply must wait.
-func whyNoReply(n sim.ServerState, events []Event) string {
+// whyNoReply explains what has become of the last message that a follower received during a command. The
+// account is empty unless the follower has unsynced state, for which its reply must wait.
+func whyNoReply(n sim.ServerState, events []Event) Account {
 	var request, reply Event
 	for _, e := range events {
 		isArrival := e.At == n.Number && e.Kind == string(sim.Received)
@@ -78,11 +76,11 @@ func whyNoReply(n sim.ServerState, events []Event) string {
 	hasReplied := reply.ID != 0
 	switch {
 	case !hasUnsyncedState || !needsDisk || isRefusal:
-		return ""
+		return Account{}
 	case hasReplied:
-		return "has replied, although its state is not synced to disk"
+		return although(n.Name+" has replied", "its state is not synced to disk")
 	}
-	return "replies once its state is synced to disk"
+	return Account{Text: n.Name + " replies once its state is synced to disk"}
 }
 
 // whyUncommitted explains why a leader has uncommitted entries. The commit index can advance only once
@@ -92,6 +90,7 @@ func whyUncommitted(leader sim.ServerState) (all []string) {
 	if leader.Commit >= last {
 		return nil
 	}
+	voters := len(leader.Voters)
 	isOld := func(i raft.Index) bool { return termAt(leader.Log, i) < leader.Term }
 
 	// The leader waits for the first uncommitted entry of its own term. If it has none, next is its last entry.
@@ -103,7 +102,7 @@ func whyUncommitted(leader sim.ServerState) (all []string) {
 	// An entry of an earlier term that is already on a majority looks committed, as in the paper's Figure 8. The
 	// latest such entry gets a sentence of its own.
 	for i := next; i > leader.Commit; i-- {
-		count, voters := countReplicas(leader, i)
+		count := len(knownCopies(leader, i))
 		if count >= leader.Quorum && isOld(i) {
 			const format = "entry %d is on %d of %d servers, but it is of term %d: " +
 				"a leader of term %d does not commit it by counting replicas"
@@ -116,32 +115,12 @@ func whyUncommitted(leader sim.ServerState) (all []string) {
 		const format = "%s has no entry of its own term %d, so it may not commit entry %d"
 		return append(all, fmt.Sprintf(format, leader.Name, leader.Term, next))
 	}
-	count, voters := countReplicas(leader, next)
+	count := len(knownCopies(leader, next))
 	progress := fmt.Sprintf("entry %d is on %d of %d servers, as far as %s knows", next, count, voters, leader.Name)
 	if count >= leader.Quorum {
 		return append(all, fmt.Sprintf("%s, but %s has not committed it", progress, leader.Name))
 	}
 	return append(all, fmt.Sprintf("%s: committing it takes a quorum of %d", progress, leader.Quorum))
-}
-
-// countReplicas returns how many voters have entry i on disk, as far as the leader knows, and the total
-// number of voters.
-func countReplicas(leader sim.ServerState, i raft.Index) (count, voters int) {
-	if leader.Voter {
-		voters++
-		if raft.Index(len(leader.Disk.Log)) >= i {
-			count++
-		}
-	}
-	for _, p := range leader.Peers {
-		if p.Voter {
-			voters++
-			if p.Match >= i {
-				count++
-			}
-		}
-	}
-	return count, voters
 }
 
 // whyFollowersLag explains why followers do not know of a commit that the leader has made during a command.

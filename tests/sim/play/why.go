@@ -7,36 +7,44 @@ import (
 	"dbdb/tests/sim"
 )
 
-// This file explains to the playground's user why a server has rejected a request. The Raft code may be faulty,
-// so a reason is given only if the server's state or the witness's record (witness.go) bears it out.
-//
-// In each function, n is the rejecting server, and e.Peer is the sender of the request. If the request
-// names an entry that matters for the rejection, e.Index is the entry's index, and e.Of is its term.
+// This file writes the accounts (accounts.go) of rejected requests. In each function, n is the rejecting server, and
+// e.Peer is the sender of the request.
 
-// rejections are the rules that whyRejected explains.
-var rejections = []raft.Rule{
-	raft.RuleVoteRefused,
-	raft.RulePreVoteRefused,
-	raft.RulePreVoteDeferred,
-	raft.RuleLeaderKnown,
-	raft.RuleAppendMismatch,
+// accountOfRefusal explains why n refuses a vote or a pre-vote. Without a Decision, the cause is not in Figure 2.
+func accountOfRefusal(e raft.Event, n sim.ServerState, d *Decision) Account {
+	refusal := "does not vote for " + string(e.Peer)
+	switch {
+	case d == nil && e.Rule == raft.RulePreVoteRefused:
+		return Account{}
+	case d == nil:
+		return although(fmt.Sprintf("%s: its votedFor is still %s", refusal, n.Vote), fmt.Sprintf("it has cast no such vote in term %d", n.Term))
+	case d.IsFault:
+		return although(refusal, "its votedFor names no other server", string(e.Peer)+"'s log is not behind")
+	}
+	return Account{Text: refusal + ": " + d.failures[0]}
 }
 
-// whyRejected explains a rejection, given the state of the rejecting server n at that moment. It
-// returns "" if it has no explanation.
-func (w *witness) whyRejected(e raft.Event, n sim.ServerState) string {
-	switch e.Rule {
-	case raft.RuleAppendMismatch:
-		return whyMismatch(e, w.arrivals[n.Number].before)
-	case raft.RuleLeaderKnown:
-		if isLeader(n) {
-			return fmt.Sprintf("%s ignored %s while it was the leader", n.Name, e.Peer)
-		}
-		return fmt.Sprintf("%s ignores %s: it has just heard from its leader", n.Name, e.Peer)
-	case raft.RulePreVoteDeferred:
-		return fmt.Sprintf("%s refuses %s's pre-vote: %s", n.Name, e.Peer, whyDeferred(e, n))
+// accountOfMismatch explains a failed consistency check. The event has prevLogIndex in Index, and prevLogTerm in Of.
+func accountOfMismatch(e raft.Event, d *Decision) Account {
+	const rejection = "rejects the request"
+	switch {
+	case !d.IsFault:
+		return Account{Text: rejection + ": " + d.failures[0]}
+	case e.Index == 0:
+		return although(rejection, "the request begins at the start of the log")
 	}
-	return w.whyNoVote(e, n) // The rule is RuleVoteRefused or RulePreVoteRefused.
+	return although(rejection, fmt.Sprintf("it has the preceding entry %d@%d", e.Index, e.Of))
+}
+
+// whyTurnedAway explains why n rejects a candidate or a pre-candidate for a reason that is not in Figure 2.
+func whyTurnedAway(e raft.Event, n sim.ServerState) string {
+	switch {
+	case e.Rule == raft.RulePreVoteDeferred:
+		return fmt.Sprintf("refuses %s's pre-vote: %s", e.Peer, whyDeferred(e, n))
+	case isLeader(n):
+		return fmt.Sprintf("ignored %s while it was the leader", e.Peer)
+	}
+	return fmt.Sprintf("ignores %s: it has just heard from its leader", e.Peer)
 }
 
 // whyDeferred explains why n refuses a pre-vote although the pre-candidate's term and log would do. The event
@@ -58,46 +66,4 @@ func whyDeferred(e raft.Event, n sim.ServerState) string {
 		return fmt.Sprintf("%s, or %s is no voter", slowDisks, e.Peer)
 	}
 	return fmt.Sprintf("their logs are equal, and %s is no voter in %s's configuration", e.Peer, n.Name)
-}
-
-// whyNoVote explains why n refuses a vote or a pre-vote to e.Peer, whose last entry is of the term e.Of. The
-// cases with "although" arise only if the Raft code is faulty.
-func (w *witness) whyNoVote(e raft.Event, n sim.ServerState) string {
-	refusal := fmt.Sprintf("%s does not vote for %s", n.Name, e.Peer)
-	isRealVote := e.Rule == raft.RuleVoteRefused // votedFor does not matter for a pre-vote.
-	hasOtherVote := isRealVote && n.Vote != "" && n.Vote != e.Peer
-	_, isCast := w.findVote(n.Name, string(n.Vote), n.Term) // Faulty code may keep a votedFor of an earlier term.
-	_, lastTerm := lastEntry(n)
-	switch {
-	case hasOtherVote && isCast:
-		return fmt.Sprintf("%s: it has voted for %s in term %d", refusal, n.Vote, n.Term)
-	case lastTerm > e.Of:
-		const format = "%s: its own last entry is of term %d, but %s's is of term %d"
-		return fmt.Sprintf(format, refusal, lastTerm, e.Peer, e.Of)
-	case isBehind(e, n):
-		return fmt.Sprintf("%s: both last entries are of term %d, and its own log is longer", refusal, lastTerm)
-	case hasOtherVote:
-		const format = "%s: its votedFor is still %s, although it has cast no such vote in term %d"
-		return fmt.Sprintf(format, refusal, n.Vote, n.Term)
-	case isRealVote:
-		const format = "%s, although its votedFor names no other server, and %s's log is not behind"
-		return fmt.Sprintf(format, refusal, e.Peer)
-	}
-	return ""
-}
-
-// whyMismatch explains a failed consistency check, given the follower's state when the request arrived. The
-// event has prevLogIndex in Index, and prevLogTerm in Of. If the logs do match, the result is "", because
-// accountOfMismatch already reports that.
-func whyMismatch(e raft.Event, n sim.ServerState) string {
-	rejection := fmt.Sprintf("%s rejects AppendEntries: the new entries follow entry %d", n.Name, e.Index)
-	lastIndex, _ := lastEntry(n)
-	ownTerm := termAt(n.Log, e.Index)
-	switch {
-	case e.Index > lastIndex:
-		return fmt.Sprintf("%s, and its log ends at %d", rejection, lastIndex)
-	case ownTerm != e.Of:
-		return fmt.Sprintf("%s of term %d, and its own entry %d is of term %d", rejection, e.Of, e.Index, ownTerm)
-	}
-	return ""
 }

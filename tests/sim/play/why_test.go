@@ -14,7 +14,12 @@ type whyCase struct{ script, want string }
 func assertExplained(t *testing.T, cases []whyCase) {
 	t.Helper()
 	for _, c := range cases {
-		assert.Contains(t, lastStep(c.script).Why, c.want, c.script)
+		step := lastStep(c.script)
+		accounts := step.Why
+		for _, e := range step.Events {
+			accounts = append(accounts, Account{Text: serverName(e.At) + " " + e.Account.Text})
+		}
+		assert.Contains(t, accounts, Account{Text: c.want}, c.script)
 	}
 }
 
@@ -22,11 +27,11 @@ func TestFilmSaysWhyARequestIsRejected(t *testing.T) {
 	assertExplained(t, []whyCase{
 		{
 			"cluster 3; timeout n1 n2; deliver RequestVote n1->n2",
-			"n2 does not vote for n1: it has voted for n2 in term 2",
+			"n2 does not vote for n1: it has already voted for n2 in term 2",
 		},
 		{
 			"cluster 2 term=3 n1=(1,2,2) n2=(1,3); timeout n1; settle",
-			"n2 does not vote for n1: its own last entry is of term 3, but n1's is of term 2",
+			"n2 does not vote for n1: its own last entry is of term 3, and n1's is of term 2",
 		},
 		{
 			"cluster 2 term=3 n1=(1,2) n2=(1,2,2); timeout n1; settle",
@@ -34,11 +39,11 @@ func TestFilmSaysWhyARequestIsRejected(t *testing.T) {
 		},
 		{
 			"cluster 2 term=3 n1=(1,2,2) n2=(1); timeout n1; settle",
-			"n2 rejects AppendEntries: the new entries follow entry 3, and its log ends at 1",
+			"n2 rejects the request: the new entries follow entry 3, and its log ends at 1",
 		},
 		{
 			"cluster 2 term=3 n1=(1,3) n2=(1,2,2); timeout n1; settle",
-			"n2 rejects AppendEntries: the new entries follow entry 2 of term 3, and its own entry 2 is of term 2",
+			"n2 rejects the request: the new entries follow 2@3, and its own log has 2@2",
 		},
 		{
 			"cluster 3 pre-vote; timeout n1 n2; deliver PreVote n2->n1",

@@ -1,6 +1,7 @@
 package play
 
 import (
+	"fmt"
 	"slices"
 
 	"dbdb/raft"
@@ -11,7 +12,7 @@ import (
 //
 // The Raft code may break a rule, in one of the playground's puzzles or with a student's functions. So the name of
 // a rule does not prove that its conditions held. The witness keeps its own record of messages and votes, against
-// which accounts.go and why.go check each reason before they give it.
+// which decisions.go and accounts.go check each reason before they give it.
 
 // witness watches all events of a cluster, and remembers what the servers' states do not show. Its
 // zero value is ready to use.
@@ -20,22 +21,19 @@ type witness struct {
 	arrivals  map[int]arrival   // the latest message that each server has received, by the server's number
 	lastRules map[int]raft.Rule // the latest rule that each server has followed
 	votes     []vote            // all votes so far, oldest first
-
-	// leaderLogs holds each leader's log as it was at its latest AppendEntries. That request may arrive long
-	// after the leader's log has changed.
-	leaderLogs map[leaderTerm][]sim.EntryState
 }
 
 // arrival is a received message, with the state of its receiver just before.
 type arrival struct {
 	message sim.StageEvent
 	before  sim.ServerState
+	// votedFor is the receiver's votedFor once it has adopted the message's term.
+	votedFor raft.NodeID
 }
 
-// leaderTerm identifies a leader in one term.
-type leaderTerm struct {
-	leader string
-	term   raft.Term
+// hasVotedForRival reports whether votedFor names another server than the message's sender.
+func (a arrival) hasVotedForRival() bool {
+	return a.votedFor != "" && string(a.votedFor) != a.message.Peer.Name
 }
 
 // vote is a vote that a server has cast. The voter's own votedFor is no evidence, because faulty code
@@ -52,38 +50,32 @@ type vote struct {
 // noRequest is the requestID of a candidate's vote for itself.
 const noRequest = 0
 
-// observe records an event, and returns its JSON form, with the reason for it in Event.Explanation. The caller must
-// pass every event of the stage, at the moment when it happens.
+// observe records an event, and returns its JSON form, with the reason for it. The caller must pass
+// every event of the stage, at the moment when it happens.
 func (w *witness) observe(stage *sim.Stage, e sim.StageEvent) Event {
 	event := eventOf(e)
 	if stage == nil { // The first cluster is still starting.
 		return event
 	}
 	if stage != w.stage { // The script has started a new cluster.
-		*w = witness{
-			stage:      stage,
-			arrivals:   map[int]arrival{},
-			lastRules:  map[int]raft.Rule{},
-			leaderLogs: map[leaderTerm][]sim.EntryState{},
-		}
+		*w = witness{stage: stage, arrivals: map[int]arrival{}, lastRules: map[int]raft.Rule{}}
 	}
 	switch e.Kind {
 	case sim.Received:
-		w.arrivals[e.At.Number] = arrival{message: e, before: stage.State(e.At.Number)}
+		receiver := stage.State(e.At.Number)
+		w.arrivals[e.At.Number] = arrival{message: e, before: receiver, votedFor: receiver.Vote}
 	case sim.Sent, sim.Lost: // A message on a cut link is lost without a Sent event.
 		w.noteMessage(e)
 	case sim.Transition:
-		event.Explanation = w.account(e)
+		event.Decision = w.decision(e)
+		event.Account = w.account(e, event.Decision)
 		w.noteRule(e)
 	}
 	return event
 }
 
-// noteMessage records the log behind an AppendEntries, and marks each vote that a message reveals.
+// noteMessage marks each vote that a message reveals.
 func (w *witness) noteMessage(e sim.StageEvent) {
-	if e.Kind == sim.Sent && e.Label == "AppendEntries" {
-		w.leaderLogs[leaderTerm{leader: e.At.Name, term: e.Term}] = w.stage.State(e.At.Number).Log
-	}
 	for k, v := range w.votes {
 		// A voter reveals its vote in its reply. A candidate reveals its vote for itself by requesting votes.
 		isOwnVote := v.requestID == noRequest
@@ -99,6 +91,10 @@ func (w *witness) noteMessage(e sim.StageEvent) {
 func (w *witness) noteRule(e sim.StageEvent) {
 	w.lastRules[e.At.Number] = e.Event.Rule
 	switch e.Event.Rule {
+	case raft.RuleHigherTerm:
+		cause := w.arrivals[e.At.Number]
+		cause.votedFor = w.stage.State(e.At.Number).Vote // Faulty code may keep the vote of the old term.
+		w.arrivals[e.At.Number] = cause
 	case raft.RuleCampaign:
 		hasVotedForItself := string(w.stage.State(e.At.Number).Vote) == e.At.Name // Faulty code may omit the vote.
 		if hasVotedForItself {
@@ -123,4 +119,19 @@ func (w *witness) findVote(voter, candidate string, term raft.Term) (found vote,
 		}
 	}
 	return vote{}, false
+}
+
+// findRival returns another candidate that has the voter's vote of a term, and says so in words. It returns "" if
+// there is none. A vote binds the voter once the voter has told another server. Until then, a crash may rightly erase
+// the vote, so the vote counts only while the voter remembers it.
+func (w *witness) findRival(voter sim.ServerState, candidate string, term raft.Term) (rival, objection string) {
+	for _, v := range w.votes {
+		isRemembered := string(voter.Vote) == v.candidate && voter.Term == v.term
+		isBinding := v.isSent || isRemembered
+		isForRival := v.voter == voter.Name && v.term == term && v.candidate != candidate
+		if isBinding && isForRival {
+			return v.candidate, fmt.Sprintf("it has already voted for %s in term %d", v.candidate, term)
+		}
+	}
+	return "", ""
 }

@@ -41,10 +41,13 @@ func visit(t testing.TB, address string) visitor {
 	return v
 }
 
-// await returns when the page has drawn everything that was asked for.
+// await returns when the page has drawn everything that was asked for. It skips waves, as an impatient visitor does.
 func (v visitor) await() {
 	v.t.Helper()
-	v.Await("'ready' in (document.body?.dataset ?? {})")
+	const isReady = "'ready' in (document.body?.dataset ?? {})"
+	v.Await(isReady)
+	v.Read("document.querySelector('.in-waves #on')?.click(), true", new(bool))
+	v.Await(isReady)
 }
 
 func (v visitor) click(selector string) {
@@ -145,6 +148,7 @@ func takeAllLessons(t *testing.T, windowHeight int) {
 
 	v.Click("#properties header a")
 	v.Await("document.querySelectorAll('#lessons .good').length === 13")
+	assert.Equal(t, "Continue: What Raft guarantees →", v.Text("#begin"))
 }
 
 func TestGoBackAndTryAnotherWay(t *testing.T) {
@@ -236,9 +240,10 @@ func TestTimelineAndCodeStayOpenOnceChosen(t *testing.T) {
 func TestLessonsDrawWhatTheySay(t *testing.T) {
 	address := serveHere(t)
 	for _, c := range []struct{ lesson, server, shows string }{
-		{"06-entries-of-another-leader/8", "n2", "nextIndex 2, matchIndex 0"},
-		{"09-a-snapshot/7", "n1", `leader\s+1–3\s+snapshot\s+applied\s+x=1`},
-		{"10-a-retry-and-a-stale-read/99", "n2", `applied\s+x=2`},
+		{"06-entries-of-another-leader/7", "n2", `n2 rejects the request: prevLogTerm 3 ≠ log\[2\].term 2`},
+		{"08-figure-8/13", "n1", `n1 does not commit entry 2: known copies 3 = majority 3, but currentTerm 4 ≠ log\[2\].term 2`},
+		{"09-a-snapshot/7", "n1", `leader\s+1–3\s+snapshot\s+4\s+store\s+x=1`},
+		{"10-a-retry-and-a-stale-read/99", "n2", `store\s+x=2`},
 		{"11-one-change-at-a-time/99", "n4", "removed"},
 	} {
 		t.Run(c.lesson, func(t *testing.T) {

@@ -22,6 +22,8 @@
 //     address is the URL fragment that restores it.
 //   - A quiet step only sets up later steps, so the Next and Back buttons pass over it. A step with a
 //     text is never quiet.
+//   - A wave is a part of a step that delivers many messages: those that were in flight at one moment.
+//   - A decision is a vote, a consistency check, a truncation or a commit, with the comparisons behind it.
 //   - A move is a command that the web UI offers as a button. A scenario hides the moves until the user
 //     asks for them.
 //   - A scenario is a prepared script: a lesson or a transcript from tests/scripts, or a replayed
@@ -73,6 +75,8 @@
 //
 // The other files are:
 //
+//   - page/decisions.js: the decisions that the Logs pane draws.
+//   - page/waves.js: the animation of a step that delivers many messages.
 //   - page/lanes.js: the Timeline pane.
 //   - page/story.js: the narration pane.
 //   - page/code.js: the pane that shows events and their Go code.

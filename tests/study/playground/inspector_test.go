@@ -66,14 +66,25 @@ func TestServerStateOmitsWhatASnapshotHasReplaced(t *testing.T) {
 	assert.Regexp(t, `log\[\]\s+\[\]\s+.*snapshot, which ends at 3@2`, v.Text("#inspector"))
 }
 
-func TestInFreePlayTheBadgeInspectsAndTheServerCrashes(t *testing.T) {
+func TestClickOnAServerInspectsItInFreePlayToo(t *testing.T) {
 	v := visit(t, serveHere(t)+"#free/0/cluster+3")
 
-	v.click(".badge[data-inspect=n1]")
-	assert.Contains(t, v.Text("#inspector"), "State of n1 (follower)")
-
 	v.click(".node .name")
-	assert.Contains(t, v.Text("#inspector"), "State of n1 (down)")
+
+	assert.Contains(t, v.Text("#inspector"), "State of n1 (follower)")
+}
+
+func TestClusterStateAndCodeAreReadableTogether(t *testing.T) {
+	v := visit(t, serveHere(t)+"#lessons/08/13")
+	v.Resize(1280, 650)
+
+	v.click("[data-pane=why]")
+	v.click("[data-inspect=n1] .name")
+
+	assert.GreaterOrEqual(t, v.Find(".node .standing").Height, 9.0)
+	for _, part := range []string{"#on", "#state", "#code"} {
+		assert.True(t, v.isOnScreen(part), part)
+	}
 }
 
 func TestInspectAServerByKeyboard(t *testing.T) {
@@ -90,7 +101,7 @@ func TestInspectAServerByKeyboard(t *testing.T) {
 
 func TestAnOpenServerLeavesTheFocusOnAMove(t *testing.T) {
 	v := visit(t, serveHere(t)+"#free/0/cluster+3")
-	v.click(".badge[data-inspect=n1]")
+	v.click("[data-inspect=n1] .name")
 
 	v.press("1", "Enter")
 

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -12,7 +14,7 @@ import (
 	"dbdb/tests/sim/play"
 )
 
-// This file is the oracle for the narration. It shares no code with tests/sim/play/accounts.go, and reads no account.
+// This file is the oracle for the narration. It shares no code with tests/sim/play/accounts.go.
 // The witness inspects the servers while they run. The oracle instead reconstructs each moment from the film: from the
 // state before a step, and the texts of the messages and rules in it.
 
@@ -20,14 +22,16 @@ import (
 type moment struct {
 	play.Event
 	name          string
-	request       play.Event // the message that the server received last
+	request       play.Event     // the message that the server received last
+	termAtRequest int            // its currentTerm when the request arrived
+	matchIndex    map[string]int // what its followers have acknowledged, if it leads
 	previousRule  string
 	isLeader      bool                // whether the server was the leader just before
 	log           []int               // the terms of its log when the request arrived; see unknown
 	before, after sim.ServerState     // its states around the step
+	inWaves       []sim.ServerState   // its states between the step's waves
 	cluster       [][]sim.ServerState // the states of all servers before and after the step
 	ballots       []ballot            // all earlier votes in the cluster
-	sentTerms     []int               // the terms of the entries that the request's sender has sent in its term; see unknown
 }
 
 // unknown is the term of an entry that the film's events do not name.
@@ -63,18 +67,14 @@ var claims = []claim{
 
 	{raft.RuleVoteGranted, `votes for n(\d+)`, func(m moment, n []int) bool { return m.request.Peer == n[0] }},
 	{raft.RuleVoteGranted, `whose log is not behind`, func(m moment, _ []int) bool { return !m.isCandidateBehind() }},
-	{raft.RuleVoteGranted, `’s log is behind`, func(m moment, _ []int) bool { return m.isCandidateBehind() }},
-	{raft.RuleVoteGranted, `no other server.* in this term`, func(m moment, _ []int) bool {
-		return !slices.ContainsFunc(m.ballots, func(b ballot) bool {
-			return b.isSent && b.voter == m.name && b.term == m.request.Term && b.candidate != nameOf(m.request.Peer)
-		})
-	}},
+	{raft.RuleVoteGranted, `votes for .* (?:own last entry is of|own log is longer)`, func(m moment, _ []int) bool { return m.isCandidateBehind() }},
+	{raft.RuleVoteGranted, `no other server.* in this term`, func(m moment, _ []int) bool { return !m.hasSentRivalVote() }},
 	{raft.RuleVoteGranted, `votes for .* already voted for n(\d+) in term (\d+)`, func(m moment, n []int) bool {
 		return n[0] != m.request.Peer && n[1] == m.request.Term && m.hasVoted(m.name, nameOf(n[0]), n[1])
 	}},
 	{raft.RuleVoteGranted, `votes for .* request is of term (\d+)`, func(m moment, n []int) bool { return m.request.Term == n[0] && n[0] < m.Term }},
 
-	{raft.RuleVoteRefused, `does not vote for .*: it has voted for n(\d+) in term (\d+)`, func(m moment, n []int) bool {
+	{raft.RuleVoteRefused, `does not vote for .*: it has already voted for n(\d+) in term (\d+)`, func(m moment, n []int) bool {
 		return m.hasVoted(m.name, nameOf(n[0]), n[1])
 	}},
 	{raft.RuleVoteRefused, `votedFor is still n(\d+), .* in term (\d+)`, func(m moment, n []int) bool {
@@ -89,21 +89,20 @@ var claims = []claim{
 	}},
 	{raft.RuleWonElection, `only (\d+) of (\d+) voters voted`, func(m moment, n []int) bool { return m.votesWon() == n[0] && 2*n[0] <= n[1] }},
 
-	{raft.RuleAppendMismatch, `has no entry (\d+)@(\d+)`, func(m moment, n []int) bool { return n[0] > 0 && termIn(m.log, n[0]) != n[1] }},
-	{raft.RuleAppendMismatch, `has the preceding entry (\d+)@(\d+)`, func(m moment, n []int) bool {
-		return termIn(m.log, n[0]) == n[1] || termIn(m.log, n[0]) == unknown
+	{raft.RuleAppendMismatch, `request: .* follow (\d+)@(\d+), and its own log has \d+@(\d+)`, func(m moment, n []int) bool {
+		return n[1] != n[2] && mayHave(m.log, n[0], n[2])
 	}},
+	{raft.RuleAppendMismatch, `request: .* follow entry (\d+), and its log ends at (\d+)`, func(m moment, n []int) bool {
+		return n[0] > n[1] && n[1] == len(m.log)
+	}},
+	{raft.RuleAppendMismatch, `has the preceding entry (\d+)@(\d+)`, func(m moment, n []int) bool { return mayHave(m.log, n[0], n[1]) }},
 
 	{raft.RuleTruncate, `deletes its entries from index (\d+) on`, func(m moment, n []int) bool { return m.Index == n[0] }},
 	{raft.RuleTruncate, `the leader’s log differs there`, func(m moment, _ []int) bool {
-		sent := termIn(m.sentTerms, m.Index)
-		return sent != 0 && sent != entryIn(m.Text)[1]
+		return m.newTerm(m.Index) > 0 && m.newTerm(m.Index) != entryIn(m.Text)[1]
 	}},
-	{raft.RuleTruncate, `the leader’s log has the same entry`, func(m moment, _ []int) bool {
-		sent := termIn(m.sentTerms, m.Index)
-		return sent == entryIn(m.Text)[1] || sent == unknown
-	}},
-	{raft.RuleTruncate, `has sent no entry that conflicts`, func(m moment, _ []int) bool { return len(m.sentTerms) < m.Index }},
+	{raft.RuleTruncate, `the leader’s log has the same entry`, func(m moment, _ []int) bool { return m.newTerm(m.Index) == entryIn(m.Text)[1] }},
+	{raft.RuleTruncate, `the request has no entry`, func(m moment, _ []int) bool { return m.newTerm(m.Index) == 0 }},
 
 	{raft.RuleCommit, `(?i)commits up to (\d+)@`, func(m moment, n []int) bool { return m.Index == n[0] }},
 	{raft.RuleCommit, `it is of the leader’s own term`, func(m moment, _ []int) bool { return entryIn(m.Text)[1] == m.Term }},
@@ -162,6 +161,23 @@ func withEntry(log []int, index, term int) []int {
 	return log
 }
 
+// withEntriesIn returns a copy of the log that has the entries of a text.
+func withEntriesIn(text string, log []int) []int {
+	for _, match := range entryPattern.FindAllStringSubmatch(text, -1) {
+		n := numbers(match[1:])
+		for index := cmp.Or(n[0], n[1]); index <= n[1]; index++ {
+			log = withEntry(log, index, n[2])
+		}
+	}
+	return log
+}
+
+func (m moment) hasSentRivalVote() bool {
+	return slices.ContainsFunc(m.ballots, func(b ballot) bool {
+		return b.isSent && b.voter == m.name && b.term == m.request.Term && b.candidate != nameOf(m.request.Peer)
+	})
+}
+
 func (m moment) isCandidateBehind() bool {
 	own := []int{termIn(m.log, len(m.log)), len(m.log)}
 	named := entryIn(m.request.Text)
@@ -187,13 +203,16 @@ func (m moment) votesWon() (count int) {
 	return count
 }
 
+// isOnDisk reports whether a server's disk has the event's entry.
+func (m moment) isOnDisk(n sim.ServerState) bool {
+	return len(n.Disk.Log) >= m.Index && n.Disk.Log[m.Index-1] == raft.Term(entryIn(m.Text)[1])
+}
+
 // mostCopies counts the voters whose disk has the event's entry before or after the step.
 func (m moment) mostCopies(voters []raft.NodeID) int {
-	term := raft.Term(entryIn(m.Text)[1])
 	holders := map[string]bool{}
 	for _, n := range slices.Concat(m.cluster...) {
-		hasEntry := len(n.Disk.Log) >= m.Index && n.Disk.Log[m.Index-1] == term
-		if hasEntry && slices.Contains(voters, raft.NodeID(n.Name)) {
+		if m.isOnDisk(n) && slices.Contains(voters, raft.NodeID(n.Name)) {
 			holders[n.Name] = true
 		}
 	}
@@ -202,9 +221,8 @@ func (m moment) mostCopies(voters []raft.NodeID) int {
 
 // history is what the oracle remembers from one step to the next.
 type history struct {
-	ballots   []ballot
-	requests  map[int]play.Event // the last message that each server has received
-	sentTerms map[[2]int][]int   // by the sender's number and its term
+	ballots  []ballot
+	requests map[int]play.Event // the last message that each server has received
 }
 
 // moments replays a step's events, and returns the facts at each rule.
@@ -216,8 +234,16 @@ func (h *history) moments(before, step play.Step) (all []moment) {
 		if k < len(before.Servers) {
 			m.before = before.Servers[k]
 		}
+		for _, wave := range step.Waves {
+			m.inWaves = append(m.inWaves, wave.Servers[k])
+		}
 		m.request = h.requests[k+1]
 		m.isLeader = m.before.Role == "leader"
+		m.Term = int(m.before.Term)
+		m.matchIndex = map[string]int{}
+		for _, peer := range m.before.Peers {
+			m.matchIndex[string(peer.Name)] = int(peer.Match)
+		}
 		for _, entry := range m.before.Log {
 			logs[k+1] = append(logs[k+1], int(entry.Term))
 		}
@@ -232,10 +258,11 @@ func (h *history) moments(before, step play.Step) (all []moment) {
 			h.requests[e.At] = e
 			m.request = e
 			m.log = logs[e.At]
+			m.termAtRequest = m.Term
 		case sim.Transition:
 			m.Event = e
 			m.ballots = slices.Clone(h.ballots)
-			m.sentTerms = h.sentTerms[[2]int{m.request.Peer, m.request.Term}]
+			m.matchIndex = matchIndexAfter(e, m.request, m.matchIndex)
 			all = append(all, *m)
 			h.noteVote(*m)
 			logs[e.At] = logAfter(e, logs[e.At])
@@ -252,20 +279,18 @@ func (h *history) noteMessage(e play.Event) {
 		isOwnRequest := e.Label == "RequestVote" && b.request == 0 && b.voter == nameOf(e.At) && b.term == e.Term
 		h.ballots[k].isSent = b.isSent || isReply || isOwnRequest
 	}
-	if e.Label != "AppendEntries" {
-		return
+}
+
+// matchIndexAfter returns a leader's matchIndex after one of its rules, which follows the given message.
+func matchIndexAfter(e, message play.Event, matchIndex map[string]int) map[string]int {
+	matchIndex = maps.Clone(matchIndex)
+	switch raft.Rule(e.Rule) {
+	case raft.RuleWonElection:
+		clear(matchIndex)
+	case raft.RuleMatch, raft.RuleSnapshotAccepted:
+		matchIndex[nameOf(message.Peer)] = e.Index
 	}
-	sender := [2]int{e.At, e.Term}
-	for _, match := range entryPattern.FindAllStringSubmatch(e.Text, -1) {
-		n := numbers(match[1:])
-		first, last, term := n[0], n[1], n[2]
-		if first == 0 {
-			first = last
-		}
-		for index := first; index <= last; index++ {
-			h.sentTerms[sender] = withEntry(h.sentTerms[sender], index, term)
-		}
-	}
+	return matchIndex
 }
 
 func (h *history) noteVote(m moment) {
@@ -319,12 +344,13 @@ func judgeSentence(sentence string, m moment) (isAbout, isTrue bool) {
 // alwaysTold are the rules for which each event needs a true sentence.
 var alwaysTold = []raft.Rule{raft.RuleVoteGranted, raft.RuleWonElection, raft.RuleTruncate, raft.RuleCommit}
 
-// falsehoods returns the sentences that no event of their step bears out, and the decisions that no true sentence tells.
+// falsehoods returns the sentences and the drawn decisions that their step does not bear out, and the decisions that
+// no true sentence tells.
 func falsehoods(film play.Film, sentences [][]string) (problems []string) {
 	var h history
 	for k, step := range film.Steps {
 		if strings.HasPrefix(step.Command, "cluster") {
-			h = history{requests: map[int]play.Event{}, sentTerms: map[[2]int][]int{}}
+			h = history{requests: map[int]play.Event{}}
 			continue
 		}
 		report := func(problem string) {
@@ -348,24 +374,21 @@ func falsehoods(film play.Film, sentences [][]string) (problems []string) {
 			if !isTold[i] && slices.Contains(alwaysTold, raft.Rule(m.Rule)) {
 				report("no true sentence tells that " + m.name + " " + m.Text)
 			}
+			if m.Decision != nil && !m.isDecisionTrue() {
+				report(fmt.Sprintf("false: %s %+v", m.name, *m.Decision))
+			}
 		}
 	}
 	return problems
 }
 
-var (
-	awaitsQuorum = regexp.MustCompile(`on (\d+) of \d+ servers, .* takes a quorum of (\d+)|(\d+) of the (\d+) votes that it needs`)
-	termsDiffer  = regexp.MustCompile(`follow entry \d+ of term (\d+), and its own entry \d+ is of term (\d+)`)
-)
+var awaitsQuorum = regexp.MustCompile(`on (\d+) of \d+ servers, .* takes a quorum of (\d+)|(\d+) of the (\d+) votes that it needs`)
 
-// contradictsState judges the sentences that say what a server is waiting for, or why it rejects entries.
+// contradictsState judges the sentences that say what a server is waiting for.
 func contradictsState(sentence string, step play.Step, moments []moment) bool {
 	if match := awaitsQuorum.FindStringSubmatch(sentence); match != nil {
 		n := numbers(match[1:]) // One of the two pairs is 0, 0.
 		return n[0]+n[2] >= n[1]+n[3]
-	}
-	if match := termsDiffer.FindStringSubmatch(sentence); match != nil {
-		return match[1] == match[2]
 	}
 	name, predicate, _ := strings.Cut(sentence, " ")
 	var last play.Event // the last message that the subject has sent or received

@@ -154,3 +154,21 @@ func TestFirstLessonsDrawNothingBeforeTheyExplainIt(t *testing.T) {
 	}
 	assert.Regexp(t, `1\s+term 1\s+config\s+2\s+term 2\s+no-op`, v.Text("[data-server=n1] .log"))
 }
+
+func TestLessonsDrawNoNameOfFigure2BeforeTheyExplainIt(t *testing.T) {
+	names := []string{"currentTerm", "votedFor", "lastLogIndex", "lastLogTerm", "prevLogIndex", "prevLogTerm", "nextIndex", "matchIndex"}
+	v := visit(t, serveHere(t)+"#lessons/01")
+	told := ""
+	for v.Text("#title") != "A power cut" {
+		told += v.Text("#telling")
+		logs := v.Text("#now")
+		for _, name := range names {
+			isUnexplained := strings.Contains(logs, name) && !strings.Contains(told, name)
+			assert.False(t, isUnexplained, "%s %s draws %q", v.Text("#title"), v.Text("#count"), name)
+		}
+		v.click("#on")
+	}
+	for _, name := range append(names, "RequestVote", "leaderCommit") {
+		assert.Contains(t, told, name)
+	}
+}

@@ -46,6 +46,16 @@ func TestEachPropertyLinksToAFilmThatViolatesIt(t *testing.T) {
 	assert.Equal(t, []string{"Election Safety", "Leader Append-Only", "Log Matching", "Leader Completeness", "State Machine Safety"}, violated)
 }
 
+func TestFilmsOfTheClosingPageLeadBackToIt(t *testing.T) {
+	v := visit(t, serveHere(t)+"#properties")
+
+	v.follow("#what-if/vote-twice/99")
+	assert.Equal(t, "#properties", v.value("document.querySelector('#return a').hash"))
+	v.click("#on")
+
+	assert.False(t, v.sees("#properties[hidden]"))
+}
+
 func TestTimingLinksToAFilmInWhichNoElectionIsWon(t *testing.T) {
 	v := visit(t, serveHere(t)+"#properties")
 

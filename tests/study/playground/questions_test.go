@@ -265,7 +265,7 @@ func TestFigure8ShowsItsDrawingCaptionsAndTwin(t *testing.T) {
 	assert.Regexp(t, `n1 .* 1 2 4\n +n2 `, v.Text("#telling pre"))
 	assert.Regexp(t, `(?s)\(a\) n1.*\(b\) n5.*\(c\) n1.*\(d\) n1.*n5 overwrites`, v.readToTheEnd())
 	v.Click("#telling a")
-	v.awaitText("#telling", "Without this rule")
+	v.awaitText("#telling", "These servers lack this rule")
 }
 
 func TestSummaryOfAVoteForTheSecondCandidate(t *testing.T) {

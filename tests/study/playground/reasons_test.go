@@ -35,12 +35,12 @@ func (v visitor) narrate(film json.RawMessage) (sentences [][]string) {
 	v.t.Helper()
 	v.Read(fmt.Sprintf(`(async ({ steps }) => {
 		const { decisions } = await import('./running.js')
-		return steps.map((step, k) => (k ? [...new Set([...decisions(step, steps[k - 1]), ...step.why])] : []))
+		return steps.map((step, k) => (k ? [...new Set([...decisions(step, steps[k - 1]), ...step.why?.map((why) => why.text) ?? []])] : []))
 	})(%s)`, film), &sentences)
 	return sentences
 }
 
-// checkNarration checks every sentence of a film, and returns the sentences, one per line.
+// checkNarration checks every sentence and every decision of a film, and returns them, one per line.
 func (v visitor) checkNarration(name string, recorded json.RawMessage) string {
 	v.t.Helper()
 	var film play.Film
@@ -49,7 +49,15 @@ func (v visitor) checkNarration(name string, recorded json.RawMessage) string {
 	for _, problem := range falsehoods(film, sentences) {
 		v.t.Errorf("%s, %s", name, problem)
 	}
-	return strings.Join(slices.Concat(sentences...), "\n")
+	lines := slices.Concat(sentences...)
+	for _, step := range film.Steps {
+		for _, e := range step.Events {
+			if e.Decision != nil {
+				lines = append(lines, e.Decision.Line)
+			}
+		}
+	}
+	return strings.Join(lines, "\n")
 }
 
 func TestCorrectRunsKeepTheirReasons(t *testing.T) {
@@ -93,7 +101,8 @@ func TestCorrectRunsKeepTheirReasons(t *testing.T) {
 	}
 	for _, reason := range []string{
 		"times out, votes for itself", "whose log is not behind", "has voted for it", "it is of the leader’s own term",
-		"because the leader’s log differs there", "so it rejects the request", "the higher term wins",
+		"because the leader’s log differs there", "rejects the request: the new entries follow", "the higher term wins",
+		"votedFor was null", "votedFor was n", "but lastLogIndex", "< currentTerm", "> its last index", "but currentTerm",
 	} {
 		assert.True(t, strings.Contains(all.String(), reason), "no film says %q", reason)
 	}
@@ -169,11 +178,11 @@ func TestSolutionsOfPuzzlesGetNoFalseReason(t *testing.T) {
 
 	for name, lesson := range map[string]string{
 		"half-is-a-majority":            "although only 2 of 4 voters voted for it",
-		"vote-ignores-the-log":          "log is behind",
+		"vote-ignores-the-log":          "although lastLogIndex",
 		"reply-not-durable":             "has replied, although its state is not synced",
 		"vote-not-durable":              "although it has already voted for",
-		"leader-counts-unsaved-entries": "although it is on the disks of only",
-		"late-request-truncates":        "although the leader’s log has the same entry",
+		"leader-counts-unsaved-entries": "although it is known to be on the disks of only",
+		"late-request-truncates":        "although the request has no entry",
 		"old-vote-counts":               "voted for it in this term, which is no majority",
 		"figure-8":                      "although the entry is of term 2, not of the leader’s own term 4",
 	} {
@@ -264,9 +273,9 @@ func TestWrongSolutionsGetNoFalseReason(t *testing.T) {
 	for _, c := range []struct{ title, script, lesson string }{
 		{
 			"isUpToDate wrong compares-with-commit-index", "cluster 3 n1=(1,2) n2=(1,2,2); timeout n1; settle",
-			"n2 votes for n1, although n1’s log is behind: the request names 2@2 as the last entry, and its own log ends with 3@2",
+			"n2 votes for n1, although both last entries are of term 2, and its own log is longer",
 		},
-		{"isUpToDate wrong empty", "cluster 3; timeout n1; settle", "n2 does not vote for n1, although"},
+		{"isUpToDate wrong empty", "cluster 3; timeout n1; settle", "n3 does not vote for n1, although"},
 		{
 			"observeTerm wrong the-vote-of-the-old-term-stays", "cluster 3; timeout n1; settle; timeout n2; settle",
 			"n3 does not vote for n2: its votedFor is still n1, although it has cast no such vote in term 3",

@@ -27,7 +27,7 @@ function reveal(box, child) {
 }
 
 // textOf prefers the account of an event that breaks its rule, because the event's own text assumes the rule.
-const textOf = (event) => (event.account?.includes('although') ? event.account : event.text)
+const textOf = (event) => (event.account?.fault ? event.account.text : event.text)
 
 // drawEvents lists the events of the narrated step (see narratedStep in play.js), and returns the event
 // whose code should be shown. The argument chosen is the index of the event that the user clicked, if

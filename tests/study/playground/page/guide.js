@@ -15,7 +15,7 @@ export function upcoming(play) {
   if (play.mode !== 'manual') return { command: next?.cmd, messages: new Set() }
   if (next) {
     const arriving = next.events.filter((e) => e.k === 'received').map((e) => e.id)
-    return { command: next.cmd, messages: new Set(arriving) }
+    return { command: next.cmd, title: play.waves && 'skip to the result', messages: new Set(arriving) }
   }
   if (source || film.broken) return { ...nextScenario(play), messages: new Set() }
   const { command, reason } = suggest(film)
@@ -24,10 +24,13 @@ export function upcoming(play) {
   return { command, reason: !puzzle && reason, messages: new Set(arriving) }
 }
 
+// originOf names the page from which the user has opened a film.
+export const originOf = ({ answers }) => (answers === '#properties' ? 'the guarantees' : 'the answers')
+
 // nextScenario returns the address that Next opens after a scenario's last step, or after a safety
 // check has failed. It also returns a caption for the address.
 function nextScenario({ source, scripts, puzzle, puzzles }) {
-  if (source?.answers) return { link: source.answers, title: 'back to the answers' }
+  if (source?.answers) return { link: source.answers, title: `back to ${originOf(source)}` }
   if (source) {
     const next = scripts[scripts.indexOf(source) + 1]
     if (next?.chapter === source.chapter) return { link: `#${next.chapter}/${next.name}`, title: `“${next.title}”` }

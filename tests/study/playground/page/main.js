@@ -10,7 +10,7 @@ import { answerLogs, openLogs } from './logs.js'
 import { drawClusterMoves } from './moves.js'
 import { drawMotion, drawNetwork, listenForCuts } from './network.js'
 import { playOpening } from './opening.js'
-import { address, back, begin, closeMessage, decode, execute, forward, goTo, hiddenDetails, inspectsMessage, isCrowded, isRecording, isRuleChanged, isViolated, isWatching, lastStep, openAddress, pause, play, request, rewind, scriptFile } from './play.js'
+import { address, back, begin, closeMessage, decode, endWaves, execute, forward, goTo, hiddenDetails, inspectsMessage, isCrowded, isRecording, isRuleChanged, isViolated, isWatching, lastStep, openAddress, pause, play, request, rewind, scriptFile } from './play.js'
 import { drawProperties } from './properties.js'
 import { drawQuestions, loadQuestions, showChange } from './questions.js'
 import { drawControls, timeOf } from './running.js'
@@ -18,6 +18,7 @@ import { drawServers } from './servers.js'
 import { drawStart, markFinished } from './start.js'
 import { loadSet, saveSet } from './storage.js'
 import { drawStory } from './story.js'
+import { playWave } from './waves.js'
 import { predict } from './whatif.js'
 import { capitalize } from './words.js'
 
@@ -37,12 +38,19 @@ let queue = Promise.resolve()
 // server, so without the queue a quick second click would start from an outdated state. After an
 // idle tick, the panes stay as they are, and drawFrame moves the picture.
 //
+// An action applies to the result of a step, so it first ends the step's waves. Its argument says whether it has.
+//
 // document.body has the attribute data-ready while the queue is empty. The browser tests wait for that
 // attribute.
 function enqueue(action) {
   delete document.body.dataset.ready
   const redraw = (outcome) => (outcome === 'idle' ? drawFrame() : draw())
-  const drawn = queue.then(action).catch(showError).then(redraw).catch(console.error)
+  const act = () => {
+    const hadWaves = Boolean(play.waves)
+    endWaves()
+    return action(hadWaves)
+  }
+  const drawn = queue.then(act).catch(showError).then(redraw).catch(console.error)
   queue = drawn
   return drawn.then(() => {
     if (queue === drawn) document.body.dataset.ready = ''
@@ -79,6 +87,8 @@ async function openPage() {
   pause()
   useLabels([])
   const [kind, text, film] = location.hash.slice(1).split('/')
+  const isFilmOfChange = kind === 'real-rule' || (kind === 'what-if' && film)
+  if (!isFilmOfChange) play.comesFromClosingPage = kind === 'properties'
   // The opening film does not wait for the lists.
   await Promise.all([loadLists(), kind === '' && playOpening()])
   if (kind === '') {
@@ -125,6 +135,8 @@ function drawOptionalPanes() {
     button.ariaPressed = isOpen
     $(button.dataset.pane).hidden = !isOpen
   }
+  // The picture has room for only one neighbor, so a server's state then moves below the logs.
+  $(openPanes.size > 0 ? 'now' : 'network').after($('state'))
   if (openPanes.has('past')) drawLanes(play, next.messages)
   if (openPanes.has('why')) drawCodePane()
 }
@@ -149,6 +161,7 @@ function draw() {
   $('stage').classList.toggle('crowded', isCrowded())
   $('stage').classList.toggle('watching', isWatching())
   $('stage').classList.toggle('recording', isRecording())
+  $('stage').classList.toggle('in-waves', Boolean(play.waves))
 
   next = upcoming(play)
   drawOptionalPanes()
@@ -162,6 +175,7 @@ function draw() {
   drawFrame()
 
   if (!focused.isConnected || focused.disabled) restoreFocus(focused)
+  if (play.waves) return playWave(draw, (share) => drawMotion(share, next))
   updateAddress()
   recordProgress()
 }
@@ -185,7 +199,7 @@ function updateAddress() {
   const { hash } = location
   addressTimer = setTimeout(() => {
     // If the user has navigated elsewhere in the meantime, the new URL must not be overwritten.
-    if (location.hash === hash) history.replaceState(null, '', address())
+    if (location.hash === hash && !play.waves) history.replaceState(null, '', address())
   }, 200)
 }
 
@@ -199,8 +213,9 @@ function recordProgress() {
 }
 
 // pressNext shows the next step. After the last step, it lets time pass, opens the next scenario or
-// executes the suggested command.
-async function pressNext() {
+// executes the suggested command. During waves, it only skips to their result.
+async function pressNext(hadWaves) {
+  if (hadWaves) return
   if (play.at < lastStep()) {
     forward()
   } else if (play.mode !== 'manual') {
@@ -241,9 +256,9 @@ async function copyLink() {
 
 // pauseFor enqueues an action that needs the servers to stand still.
 function pauseFor(action) {
-  return enqueue(() => {
+  return enqueue((hadWaves) => {
     pause()
-    return action()
+    return action(hadWaves)
   })
 }
 
@@ -276,14 +291,14 @@ async function replaceLogs(text) {
 // navigation maps the values of data-go to functions. Any other value is the number of a step.
 const navigation = { first: rewind, back, on: pressNext }
 
-const navigate = (where) => (navigation[where] ? navigation[where]() : goTo(Number(where)))
+const navigate = (where, hadWaves) => (navigation[where] ? navigation[where](hadWaves) : goTo(Number(where)))
 
 // actions maps a button's data attribute to its handler, which receives the attribute's value. For
 // example, a click on <button data-cmd="timeout n1"> calls actions.cmd('timeout n1').
 const actions = {
   cmd: (command) => enqueue(() => pressCommand(command)),
   toggle: () => enqueue(toggleClock),
-  go: (where) => pauseFor(() => navigate(where)),
+  go: (where) => pauseFor((hadWaves) => navigate(where, hadWaves)),
   answer: (k) => enqueue(() => chooseAnswer(k)),
   event: (k) => drawCodePane(k),
   predict: (choice) => enqueue(() => predict(choice)),

@@ -26,23 +26,25 @@ function packet(message, word, share, positions, attributes) {
 
 // shareOf returns how much of its link a message has covered. Without a clock, the messages on a link
 // stand in line, with the oldest in front.
-function shareOf(message, inFlight, phase) {
+function shareOf(message, inFlight, phase, isArriving) {
   const [now, next] = message.travel
   if (play.mode !== 'manual') return Math.min(now + (next - now) * phase, 1)
   const line = inFlight.filter((other) => sharesLink(other, message))
   // In a large cluster, the replies to one server would cover each other at the ends of their links.
   const gap = isCrowded() && message.label.endsWith('Reply') ? 1.5 : 0.1
-  return (line.length - line.indexOf(message)) / (line.length + gap)
+  const share = (line.length - line.indexOf(message)) / (line.length + gap)
+  const start = play.at >= play.waves?.at ? share * 0.4 : share // The messages of a later wave start near their senders.
+  return isArriving ? start + (1 - start) * phase : start
 }
 
-// drawMessages draws the messages in flight. The argument phase is the fraction of a tick that has passed,
+// drawMessages draws the messages in flight. The argument phase is the fraction of a tick or a wave that has passed,
 // and expected holds the IDs of the messages that Next would deliver.
 export function drawMessages(inFlight, positions, phase, expected) {
   // With a clock, a heartbeat would cover a message that travels beside it.
   const isCovered = (m) => play.mode !== 'manual' && isHeartbeat(m) && inFlight.some((other) => !isHeartbeat(other) && sharesLink(other, m))
   const wordOf = (m) => packetName(m, isCrowded() || !isShown('internals'))
   const explained = inFlight.filter((m) => isShown('internals') || wordOf(m) !== 'no-op')
-  return explained.filter((m) => !isCovered(m)).map((m) => packet(m, wordOf(m), shareOf(m, explained, phase), positions, {
+  return explained.filter((m) => !isCovered(m)).map((m) => packet(m, wordOf(m), shareOf(m, explained, phase, expected.has(m.id)), positions, {
     class: (m.id === play.inspected && 'inspected') || (expected.has(m.id) && 'expected'),
     role: 'button', tabindex: play.mode !== 'running' && 0, 'aria-label': nameOf(m), 'data-inspect': m.id, 'data-of': m.which,
   }))

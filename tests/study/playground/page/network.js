@@ -1,6 +1,6 @@
 // This file draws the picture: the servers in a ring, with their timers, messages and clients. A click on
 // the link between two servers cuts or restores that link. Dragging a line across the picture partitions
-// the cluster. A click on a server crashes or starts it, if moves are offered, and otherwise inspects it.
+// the cluster. A click on a server inspects it.
 import { drawClients } from './clients.js'
 import { longestTimeoutTicks, tickMillis } from './clock.js'
 import { $, el, fill, termColor } from './dom.js'
@@ -19,7 +19,7 @@ export function drawNetwork() {
   const isCut = (a, b) => cuts.some(([from, to]) => from === a && to === b)
   const links = servers.flatMap((_, b) => servers.slice(0, b).map((_, a) => drawLink(a + 1, b + 1, isCut)))
   fill('ring', links, drawClients(step, stepBefore(), positions), servers.map(drawNode), el('g', { id: 'timers' }), servers.map(drawValue),
-    servers.map(drawBadge), play.mode === 'manual' && drawLosses(play.film.steps[narratedStep()], positions),
+    play.mode === 'manual' && drawLosses(play.film.steps[narratedStep()], positions),
     el('g', { id: 'motion' }), el('path', { id: 'knife' }))
 }
 
@@ -56,37 +56,18 @@ function drawArc({ x, y }, share, text) {
     el('circle', { ...ring, class: 'track' }), el('circle', { ...ring, 'stroke-dasharray': `${share} 1` }), el('text', { y: 14.3 }, text))
 }
 
-// commandOnClick returns the move that a click on the server at position k makes, if there is one.
-function commandOnClick(k) {
-  const moves = isWatching() ? [] : play.film.steps[play.at].moves
-  return moves.find((move) => move.at === k + 1 && /^(crash|start)/.test(move.cmd))?.cmd
-}
-
-// inspectButton returns the attributes that make an element open a server's inspector.
-const inspectButton = ({ name }) => ({
-  role: 'button', tabindex: 0, 'aria-label': `state of ${name}`, 'data-inspect': name, 'data-of': `state of ${name}`,
-})
-
-// drawBadge draws a button for the inspector, where a click on the server itself makes a move.
-function drawBadge(server, k) {
-  if (!commandOnClick(k)) return null
-  const { x, y } = positions[k]
-  return el('g', { class: 'badge', transform: `translate(${x + 17} ${y - 17})`, ...inspectButton(server) },
-    el('title', {}, `state of ${server.name}`), el('circle', { class: 'reach', r: 11 }), el('circle', { r: 4.5 }), el('text', { y: 2.2 }, 'i'))
-}
-
 function drawNode(server, k) {
   const { name, role, term, standing } = server
   const { x, y } = positions[k]
-  const command = commandOnClick(k)
-  const onClick = command ? { 'data-cmd': command } : inspectButton(server)
+  const label = `state of ${name}`
+  const asButton = { role: 'button', tabindex: 0, 'aria-label': label, 'data-inspect': name, 'data-of': label }
   const isOutside = role === 'follower' && ['removed', 'no member'].includes(standing)
   const hasRole = isShown('roles') || !isUp(server)
   const hasTerm = isShown('terms') && role !== 'wiped'
   const linesBelowName = [hasRole, hasTerm || role === 'wiped'].filter(Boolean).length
   const top = [3.3, -1, -6][linesBelowName]
-  return el('g', { class: `node ${isOutside ? 'outside' : role}`, style: `--term:${termColor(term)}`, transform: `translate(${x} ${y})`, ...onClick },
-    el('title', {}, command ?? `state of ${name}`), el('circle', { r: 19.5 }),
+  return el('g', { class: `node ${isOutside ? 'outside' : role}`, style: `--term:${termColor(term)}`, transform: `translate(${x} ${y})`, ...asButton },
+    el('title', {}, label), el('circle', { r: 19.5 }),
     el('text', { class: 'name', y: top }, name),
     hasRole && el('text', { class: 'standing', y: top + 7.2 }, roleName(server)),
     hasTerm && el('text', { y: top + 13.8 }, `term ${term}`),

@@ -10,6 +10,8 @@ export const play = {
   film: null,
   // at is the index of the current step in film.steps.
   at: 0,
+  // waves is set while the step with the index waves.at plays in waves (see startWaves), and null otherwise.
+  waves: null,
   // seen is the index of the furthest step that the user has reached. The timeline hides later steps.
   seen: 0,
   // source is the scenario that is being played. It becomes null when the user executes a command that
@@ -22,6 +24,8 @@ export const play = {
   puzzle: null,
   // isOwn is set if the script runs on a student's own functions, rather than on the shipped code.
   isOwn: false,
+  // comesFromClosingPage is set while the films of changed rules lead back to the closing page of the lessons.
+  comesFromClosingPage: false,
   // mode says how time passes. In the mode 'manual' there is no clock, and only commands fire timers and
   // deliver messages. In Play, a clock does that, and the mode is 'running' or 'paused'.
   mode: 'manual',
@@ -67,6 +71,9 @@ export function hiddenDetails() {
 //   messages   the legend of the messages
 //   committed  the filling of a committed entry
 //   applied    the state machines
+//   votes, checks, truncations, commits
+//              the decisions of these topics (see tests/sim/play/decisions.go)
+//   indexes    the leader's nextIndex and matchIndex
 //   internals  config and no-op entries, indexes, the legend of the disk, the votes needed, and the next command
 export const isShown = (detail) => !hiddenDetails().includes(detail)
 
@@ -179,7 +186,29 @@ function skipIdle(k, direction) {
   return k
 }
 
-export const forward = () => goTo(skipQuiet(skipIdle(play.at + 1, 1)))
+export function forward() {
+  const k = skipIdle(play.at + 1, 1)
+  goTo(skipQuiet(k))
+  startWaves(k)
+}
+
+const reducedMotion = matchMedia('(prefers-reduced-motion: reduce)')
+
+// startWaves plays step k in waves, if it has any. Meanwhile, the film has each wave as a step of its own, so
+// all panes show the same moment. waves.js moves through these steps, and endWaves returns to the real film.
+function startWaves(k) {
+  const { film, at, seen } = play
+  const { waves } = film.steps[k] ?? {}
+  if (!waves || play.mode !== 'manual' || reducedMotion.matches) return
+  const broken = film.broken && { ...film.broken, step: violatingStep() + (violatingStep() >= k ? waves.length : 0) }
+  play.waves = { at: k, result: { film, at, seen } }
+  Object.assign(play, { film: { ...film, steps: film.steps.toSpliced(k, 0, ...waves), broken }, at: k - 1, seen: k - 1 })
+}
+
+// endWaves skips to the result of the step that is playing in waves, if there is one.
+export function endWaves() {
+  Object.assign(play, play.waves?.result, { waves: null })
+}
 
 // back shows the previous step. At the step where the user left a scenario, it resumes the scenario.
 export async function back() {
@@ -255,6 +284,7 @@ async function replaceLaterSteps(command) {
     history.replaceState(null, '', oldAddress)
     history.pushState(null, '', address())
   }
+  startWaves(play.at)
 }
 
 // scriptFile returns the play's commands in the format of the files in tests/scripts.
@@ -284,7 +314,8 @@ async function loadRecording(name) {
   if (!change) throw new Error('this page has no such change')
   if (change.problem) throw new Error(change.problem)
   const film = await (await request(`what-if/${name}.json`)).json()
-  return { change: { ...change, answers: `#what-if/${name}` }, film }
+  const answers = play.comesFromClosingPage ? '#properties' : `#what-if/${name}`
+  return { change: { ...change, answers }, film }
 }
 
 async function openChange(name, at) {

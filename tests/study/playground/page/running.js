@@ -23,14 +23,12 @@ function describeOutcome({ request, server, outcome, detail }) {
 export function decisions(step, before) {
   // Without a clock, there is time to read how a log is repaired, too.
   const isRepair = (e) => play.mode === 'manual' && step.cmd.startsWith('deliver') && ['Leaders 3 failure', 'AppendEntries 4'].includes(e.rule)
-  const isDecision = (e) => isRepair(e) || e.account || (importance(e) > 4 && e.rule !== 'RequestVote 2 refused')
+  const isDecision = (e) => isRepair(e) || e.account || importance(e) > 4
   const hasEnded = ({ outcome }, k) => outcome !== 'waiting' && outcome !== before.clients[k]?.outcome
-  const refusals = step.why.filter((why) => why.includes('does not vote'))
   const isToldByItsEvents = /^(run|timeout) /.test(step.cmd)
   return [
     ...(isToldByItsEvents || step.answer ? [] : [inWords(step.cmd)]),
-    ...mergedEvents(step).filter(isDecision).map((e) => `${e.who} ${e.account ?? e.text}`),
-    ...(play.mode === 'manual' ? refusals : refusals.slice(0, 1)),
+    ...mergedEvents(step).filter(isDecision).map((e) => `${e.who} ${e.account?.text ?? e.text}`),
     ...step.clients.filter(hasEnded).map(describeOutcome),
   ]
 }

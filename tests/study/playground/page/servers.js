@@ -1,5 +1,6 @@
 // This file draws the Logs pane: each server's term, role, log and moves at the current step. It is the
 // simplest pane, and shows how the other panes are built.
+import { decisionLine, isCompared, shownDecisions } from './decisions.js'
 import { $, el, fill, termColor } from './dom.js'
 import { serverMoves } from './moves.js'
 import { isRecording, isShown, isUp, isViolated, play, stepBefore } from './play.js'
@@ -36,6 +37,8 @@ function status(server, k) {
   return `${server.disk.log[k] === entry.t ? 'durable' : 'volatile'} ${isCommitted ? 'committed' : ''}`
 }
 
+const shortText = ({ c: text = '' }) => ({ members: 'config', open: 'session', '': 'no-op' })[text] ?? text.replace(/.*@.*/, '')
+
 // cell draws the log entry at position k, and highlights it if it has changed. The argument "before" is
 // the server's state before the step, or undefined.
 function cell(server, before, k) {
@@ -43,26 +46,49 @@ function cell(server, before, k) {
   if (['members', ''].includes(text) && !isShown('internals')) return null
   const now = status(server, k)
   const isNew = before && (status(before, k) !== now || before.log[k].t !== term)
-  const short = { members: 'config', open: 'session', '': 'no-op' }[text] ?? text.replace(/.*@.*/, '')
+  const short = shortText(server.log[k])
   // The state machine skips a committed retry, unless its failure to do so is the violation.
   const isSkipped = retry && k < server.commit && !isViolated()
   const title = `entry ${k + 1} of term ${term}: ${retry ? 'a retry of ' : ''}${short}; ${now.includes('volatile') ? 'only in memory' : 'on disk'}`
   return el('li', { class: `cell ${now} ${isNew ? 'new' : ''}`, style: `--term:${termColor(term)}`, title: isShown('internals') && title },
-    isShown('internals') && el('i', {}, k + 1),
     isShown('terms') && el('small', {}, el('span', {}, 'term '), term),
-    el('b', {}, isSkipped ? el('s', {}, short) : short))
+    el('b', {}, isSkipped ? el('s', {}, short) : short),
+    now.includes('committed') && el('span', { class: 'fill', role: 'img', 'aria-label': 'committed' }))
+}
+
+// slot draws position k of a log: its index, its entry, the entry that the step has deleted there, and the leader's
+// marks. The index is visible only in the first row that has this position.
+function slot(server, was, k, { servers, decisions, progress }) {
+  const entry = server.log[k]
+  if (!isShown('internals')) return entry && cell(server, was, k)
+  // The outlines of a decision replace the highlights of changes.
+  const item = entry ? cell(server, decisions.length > 0 ? undefined : was, k) : el('li', { class: 'cell empty' })
+  const outline = (term) => isCompared(decisions, { server: server.name, index: k + 1, term })
+  item.classList.toggle('compared', outline(entry?.t ?? 0))
+  const hasRuler = server === servers.find((s) => s.role !== 'wiped' && k >= (s.snapshot ?? 0))
+  item.prepend(el('i', { class: !hasRuler && 'repeated', 'aria-hidden': !entry && 'true' }, k + 1))
+  const old = play.mode !== 'running' && was?.log[k]
+  if (old && old.t !== entry?.t) {
+    const attributes = { class: outline(old.t) && 'compared', style: `--term:${termColor(old.t)}` }
+    item.append(el('del', attributes, `term ${old.t} ${shortText(old)}`))
+  }
+  if (k < progress?.match) item.append(el('u', { class: 'match' }))
+  if (k + 1 === progress?.next) item.append(el('u', { class: 'next' }))
+  return item
 }
 
 // prefixCell stands for the entries at the start of a log that are in a snapshot, or that are collapsed.
-function prefixCell({ snapshot = 0, log, commit }, folded) {
+function prefixCell({ name, snapshot = 0, log, commit }, folded, decisions) {
+  const isInside = (e) => e.server === name && e.index <= Math.max(snapshot, folded)
+  const outline = decisions.some((d) => d.entries.some(isInside)) ? ' compared' : ''
   if (snapshot > 0 && snapshot >= folded) {
     // It is as wide as the cells that it replaces, so that the logs stay aligned.
     const cells = snapshot - Math.max(folded - 1, 0)
-    return el('li', { class: 'cell snapshot', style: `--cells:${cells}` }, el('i', {}, `1–${snapshot}`), el('span', {}, 'snapshot'))
+    return el('li', { class: `cell snapshot${outline}`, style: `--cells:${cells}` }, el('i', {}, `1–${snapshot}`), el('span', {}, 'snapshot'))
   }
   const last = Math.min(folded, log.length)
   const classes = commit >= last ? 'cell fold committed' : 'cell fold'
-  return last > 0 && el('li', { class: classes, title: `entries 1 to ${last}` }, el('i', {}, `≤${last}`), '…')
+  return last > 0 && el('li', { class: classes + outline, title: `entries 1 to ${last}` }, el('i', {}, `≤${last}`), '…')
 }
 
 // topicsOf says which details matter in a film. The pane omits the others.
@@ -72,7 +98,7 @@ function topicsOf({ film: { steps }, at, mode }) {
   return {
     applied: hasCommand('set') && isShown('applied'),
     voters: hasCommand('add', 'remove'),
-    indexes: mode === 'manual' && hasRule('Leaders 3 failure', 'snapshot sent'),
+    indexes: mode === 'manual' && hasRule('Leaders 3 failure', 'snapshot sent') && isShown('indexes'),
     // With a changed rule, a vote can matter even after the term has a leader.
     lateVotes: isRecording() && steps[at].way.some((message) => message.label.startsWith('RequestVote')),
   }
@@ -90,34 +116,34 @@ function describeDisk(disk, term, vote) {
   return (disk.term !== term || disk.vote !== vote) && 'not yet on disk'
 }
 
-function remarks({ name, role, term, vote, votes = 0, quorum, voters, slow, disk }, servers, topics) {
+function remarks({ role, term, vote, votes = 0, quorum, voters, slow, disk }, servers, topics) {
   const inTerm = servers.filter((s) => s.term === term)
   const leader = inTerm.find((s) => s.role === 'leader')
   const isElecting = !leader && inTerm.some((s) => s.role === 'candidate')
-  const progress = topics.indexes && leader?.peers?.find((peer) => peer.name === name)
   return [
     role.endsWith('candidate') && describeVotes(votes, quorum),
     role === 'follower' && vote && (isElecting || topics.lateVotes) && `voted for ${vote}`,
     describeDisk(disk, term, vote),
     slow && 'slow disk',
     topics.voters && voters && `voters: ${voters.join(' ')}`,
-    progress && `nextIndex ${progress.next}, matchIndex ${progress.match}`,
   ].filter(Boolean).join(' · ')
 }
 
 function stateMachine(server) {
   if (!isUp(server)) return el('p', { class: 'applied' }) // It keeps the logs aligned.
-  const text = server.applied?.join(' ') ?? 'nothing'
-  return el('p', { class: 'applied', title: `its state machine: ${text}` }, el('small', {}, 'applied'), text)
+  const text = server.applied?.join(' ') ?? 'empty'
+  return el('p', { class: 'applied', title: `its state machine: ${text}` }, el('small', {}, 'store'), text)
 }
 
-function band(server, k, { before, servers, folded, topics, nextCommand }) {
-  const { name, role, term, log, standing, snapshot = 0 } = server
+function band(server, k, { before, servers, folded, slots, topics, decisions, leader, nextCommand }) {
+  const { name, role, term, standing, snapshot = 0 } = server
   const was = before?.servers[k]
   const isNew = was && (was.term !== term || was.role !== role)
-  const first = Math.max(folded, snapshot)
   const symbol = roleName(server) === standing ? '⊘' : symbols[role]
-  const entries = [prefixCell(server, folded), log.slice(first).map((_, i) => cell(server, was, i + first))]
+  const progress = leader?.peers?.find((peer) => peer.name === name)
+  const marks = progress && `${leader.name} has nextIndex ${progress.next}, matchIndex ${progress.match}`
+  const positions = [...Array(slots).keys()].slice(Math.max(folded, snapshot))
+  const entries = [prefixCell(server, folded, decisions), positions.map((i) => slot(server, was, i, { servers, decisions, progress }))]
   const remark = remarks(server, servers, topics)
   return el('article', { class: `band ${role}`, 'data-server': name, 'data-standing': standing },
     el('h3', {}, name,
@@ -125,9 +151,10 @@ function band(server, k, { before, servers, folded, topics, nextCommand }) {
       (isShown('roles') || !isUp(server)) && el('span', { class: 'role' }, `${symbol} ${roleName(server)}`),
       el('span', { class: 'remark', title: remark }, remark)),
     el('div', { class: 'storage' },
-      role === 'wiped' ? el('p', { class: 'log bad' }, 'Its log is gone.') : el('ol', { class: 'log' }, entries),
+      role === 'wiped' ? el('p', { class: 'log bad' }, 'Its log is gone.') : el('ol', { class: 'log', title: marks }, entries),
       topics.applied && stateMachine(server)),
-    serverMoves(k + 1, nextCommand))
+    serverMoves(k + 1, nextCommand),
+    decisionLine(decisions, name))
 }
 
 // drawServers draws the pane. It highlights the terms and entries that have changed in the narrated
@@ -137,7 +164,13 @@ export function drawServers(nextCommand) {
   const folded = foldedCount(servers)
   const before = stepBefore()
   const topics = topicsOf(play)
-  fill('servers', servers.map((server, k) => band(server, k, { before, servers, folded, topics, nextCommand })))
-  const cells = Math.max(...servers.map((s) => s.log.length)) - Math.max(folded - 1, 0)
-  $('servers').style.setProperty('--longest', cells)
+  const decisions = shownDecisions()
+  // Of several leaders, only the latest has its marks on the logs.
+  const [leader] = servers.filter((s) => topics.indexes && s.role === 'leader').sort((a, b) => b.term - a.term)
+  const lengths = [...servers, ...before?.servers ?? []].map((s) => s.log.length)
+  const slots = Math.max(...lengths, ...leader?.peers?.map((peer) => peer.next) ?? [])
+  fill('servers', servers.map((server, k) => band(server, k, { before, servers, folded, slots, topics, decisions, leader, nextCommand })))
+  fill('marks', leader && [`${leader.name}’s `, el('u', { class: 'match' }), ' matchIndex ', el('u', { class: 'next' }), ' nextIndex'])
+  $('now').style.setProperty('--leader', termColor(leader?.term ?? 0))
+  $('servers').style.setProperty('--longest', slots - Math.max(folded - 1, 0))
 }

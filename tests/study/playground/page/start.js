@@ -39,8 +39,8 @@ export function drawStart(scripts, puzzles) {
   const isDone = (script) => finished.has(addressOf(script))
   const link = (href, text, title) => el('a', { href, title }, text, checkMark(href))
   const { lessons, elections = [] } = Object.groupBy(scripts, (s) => s.chapter)
-  const next = lessons.find((s) => !isDone(s)) ?? lessons[0]
-  $('begin').href = addressOf(next)
+  const next = lessons.find((s) => !isDone(s)) ?? closingPage
+  $('begin').href = next.href ?? addressOf(next)
   $('begin').textContent = finished.size ? `Continue: ${next.title} →` : 'Start the first lesson →'
   $('yours').hidden = !elections.length
   fill('no-pictures')

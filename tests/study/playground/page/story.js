@@ -1,11 +1,12 @@
 // This file draws the narration pane and the header. The pane shows a scenario's text and questions, a
 // puzzle's task, or the reason for a suggested command.
 import { $, el, fill } from './dom.js'
+import { originOf } from './guide.js'
 import { messageInspector } from './inspector.js'
 import { movesSwitch } from './moves.js'
 import { isRecording, isRuleChanged, isShown, isViolated, isWatching, lastStep, narratedStep, play, stepBefore, violatingStep } from './play.js'
 import { decisions, runningNarration } from './running.js'
-import { inWords, rich, sentence } from './words.js'
+import { inWords, isLasting, rich, sentence } from './words.js'
 
 const paragraph = (classes, ...text) => el('p', { class: classes }, ...text)
 
@@ -87,18 +88,30 @@ function solution({ number, rule, how, script, showsSolution }) {
       el('a', { href: `#solution/${number}` }, 'Watch it')))
 }
 
-// summary says what happened in a step that has no narration of its own.
+// summary says what happened in a step that has no narration of its own. The picture shows the state after the quiet
+// steps that follow. So the summary adds their lasting decisions, and says what the servers are waiting for then.
 function summary(step) {
+  const quiet = play.film.steps.slice(narratedStep() + 1, play.at + 1)
+  const events = [...step.events, ...quiet.flatMap((s) => s.events.filter(isLasting))]
+  const { clients, why = [] } = play.film.steps[play.at]
   // One explanation is enough. An explanation that tells of a broken rule matters most.
-  const why = step.why.find((line) => line.includes('although')) ?? step.why[0]
-  const lines = new Set([...decisions(step, stepBefore()), why].filter(Boolean))
+  const explanation = step.why?.find((account) => account.fault) ?? why[0]
+  const lines = new Set([...decisions({ ...step, events, clients }, stepBefore()), explanation?.text].filter(Boolean))
   return paragraph('reason', [...lines].map((line) => [sentence(line), ' ']))
+}
+
+// duringWaves confirms the user's answer at once. The rest of the narration describes the result, so it waits.
+function duringWaves({ at, result }) {
+  const { question } = result.film.steps[at]
+  const right = question?.answers.find((answer) => answer.right)
+  return [right && answeredQuestion({ ...question, answers: [{ ...right, reply: '' }] }), paragraph('reason', 'The messages arrive in waves …')]
 }
 
 // narration returns the pane's paragraphs, from top to bottom. The list has a falsy value in place of
 // each paragraph that does not apply. The function fill in dom.js omits such values.
 function narration({ reason }) {
-  const { film, at, abandoned, source, puzzle, error } = play
+  const { film, at, abandoned, source, puzzle, error, waves } = play
+  if (waves) return duringWaves(waves)
   const step = film.steps[narratedStep()]
   const next = film.steps[at + 1]
   const alerts = [
@@ -112,7 +125,7 @@ function narration({ reason }) {
   return [
     alerts,
     step.question && answeredQuestion(step.question),
-    puzzle?.showsSolution && at === 0 && paragraph('', el('b', {}, 'Without this rule: '), rich(puzzle.rule)),
+    puzzle?.showsSolution && at === 0 && paragraph('', el('b', {}, 'These servers lack this rule: '), rich(puzzle.rule)),
     paragraphs(step.note),
     !isNarrated && stepBefore() && summary(step),
     !next && paragraphs(film.end),
@@ -137,19 +150,20 @@ function title({ source, puzzle, mode }) {
 }
 
 export function drawStory(next) {
-  const { film, at, source } = play
-  // The step counter ignores quiet steps.
+  const { source } = play
+  // The step counter ignores quiet steps and waves.
+  const { film, at } = play.waves?.result ?? play
   const count = (to) => film.steps.slice(1, to + 1).filter((step) => !step.quiet).length
   fill('telling', narration(next))
   $('story').scrollTop = 0
   document.querySelector('.question')?.scrollIntoView({ block: 'nearest' })
-  $('count').textContent = `${count(at)} / ${count(lastStep())}`
+  $('count').textContent = `${count(at)} / ${count(film.steps.length)}`
   fill('caption', next.title ?? (next.command && isShown('internals') && inWords(next.command)))
   $('on').disabled = !next.link && !next.command
   $('back').disabled = $('first').disabled = narratedStep() === 0 && play.mode !== 'running'
   $('title').textContent = title(play)
-  const answers = (source ?? play.abandoned)?.answers
-  fill('return', answers && el('a', { href: answers }, '← the answers'))
+  const scenario = source ?? play.abandoned
+  fill('return', scenario?.answers && el('a', { href: scenario.answers }, `← ${originOf(scenario)}`))
   $('own').hidden = !play.isOwn
   $('promises').textContent = isViolated() ? violation(film.broken) : '✓ safety properties hold'
   $('promises').title = Object.entries(meanings).map(([name, text]) => `${name}: ${text}`).join('\n')

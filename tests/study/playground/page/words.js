@@ -137,7 +137,7 @@ export function mergedEvents(step) {
   const all = []
   for (const event of step.events) {
     if (!['rule', 'crashed', 'started', 'noted'].includes(event.k)) continue
-    const same = all.find((e) => e.text === event.text && e.account === event.account && e.k === event.k)
+    const same = all.find((e) => e.text === event.text && e.account?.text === event.account?.text && e.k === event.k)
     const name = event.at ? `n${event.at}` : ''
     if (!same) all.push({ ...event, names: [name] })
     else if (!same.names.includes(name)) same.names.push(name)
@@ -153,3 +153,6 @@ const ruleImportance = {
 
 // importance ranks an event for drawEvents. A higher number means a more important event.
 export const importance = (event) => (event.k === 'rule' ? ruleImportance[event.rule] ?? 3 : -1)
+
+// isLasting reports whether an event elects a leader, commits or deletes entries, or breaks a rule.
+export const isLasting = (event) => importance(event) >= 8 || Boolean(event.account?.fault)

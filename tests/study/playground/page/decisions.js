@@ -1,0 +1,65 @@
+// @ts-check
+// This file picks the decisions that the Logs pane shows, and draws their lines. The Go code has made the
+// comparisons (see tests/sim/play/decisions.go).
+import { el } from './dom.js'
+import { isShown, isUp, narratedStep, play, stepBefore } from './play.js'
+
+/** @typedef {{ server: string, index: number, term: number }} EntryRef */
+/** @typedef {{ topic: string, line: string, entries: EntryRef[], fault?: boolean }} Decision */
+/** @typedef {Decision & { server: string }} ShownDecision */
+/** @typedef {{ at: number, term: number, decision?: Decision }} RuleEvent */
+
+/**
+ * rank says which of a server's decisions matters most: a broken rule, and then a truncation.
+ * @param {Decision} decision
+ */
+const rank = ({ fault, topic }) => (fault ? 2 : Number(topic === 'truncations'))
+
+/**
+ * shownDecisions returns the decisions of the narrated step, at most one for each server. Of a server's decisions
+ * with the same rank, the latest is shown, even if a quiet step has made it. An earlier one may contradict the picture.
+ * @returns {ShownDecision[]}
+ */
+export function shownDecisions() {
+  if (!stepBefore() || !isShown('internals') || play.mode === 'running') return []
+  /** @type {{ events: RuleEvent[], waves?: object[] }[]} */
+  const [narrated, ...quiet] = play.film.steps.slice(narratedStep(), play.at + 1)
+  /** @type {Map<string, ShownDecision>} */
+  const chosen = new Map()
+  for (const event of [narrated, ...quiet].flatMap((step) => step.events)) {
+    const { at, term, decision } = event
+    if (!decision) continue
+    const server = play.film.steps[play.at].servers[at - 1]
+    const rival = chosen.get(server.name)
+    const isCurrent = isUp(server) && server.term === term
+    const isPreferred = rival ? rank(decision) >= rank(rival) : narrated.events.includes(event)
+    if (decision.fault || (isCurrent && isPreferred)) chosen.set(server.name, { ...decision, server: server.name })
+  }
+  // After many waves, the votes and the consistency checks are long past.
+  const isOver = (/** @type {Decision} */ d) => narrated.waves && rank(d) === 0 && d.topic !== 'commits'
+  return [...chosen.values()].filter((d) => isShown(d.topic) && !isOver(d)).sort((a, b) => a.server.localeCompare(b.server))
+}
+
+/**
+ * isCompared reports whether one of the decisions has compared an entry.
+ * @param {Decision[]} decisions
+ * @param {EntryRef} entry
+ */
+export function isCompared(decisions, { server, index, term }) {
+  return decisions.some((d) => d.entries.some((e) => e.server === server && e.index === index && e.term === term))
+}
+
+/**
+ * decisionLine draws a server's line, with its values in bold. Servers that have decided alike share the line of
+ * the first. An empty line keeps the logs in place from step to step.
+ * @param {ShownDecision[]} decisions
+ * @param {string} server
+ */
+export function decisionLine(decisions, server) {
+  const own = decisions.find((d) => d.server === server)
+  const [first, ...others] = decisions.filter((d) => d.line === own?.line)
+  if (!own || own !== first) return el('p', { class: 'decision' })
+  const words = own.line.split(/(?<= )(\d+|n\d|null)\b/).map((part, k) => (k % 2 ? el('b', {}, part) : part))
+  const also = others.length > 0 && ` (so ${others.length > 1 ? 'do' : 'does'} ${others.map((d) => d.server).join(', ')})`
+  return el('p', { class: own.fault ? 'decision fault' : 'decision' }, `${server} `, words, also)
+}
