@@ -1,6 +1,7 @@
 package main
 
 // Each part of the lab begins with these steps, on a network that loses nothing. The number after "Part" is the part.
+// The flag -joining=false leaves out the steps that have "Join" in their names.
 // lab/cluster.go says what each method waits for, and all the lab's rules apply meanwhile.
 
 import (

@@ -26,6 +26,8 @@ func (w *world) checkProgress() {
 	w.checkService(w.members())
 	if w.Part == snapshotsPart {
 		w.checkCompaction(w.members())
+	}
+	if w.hasJoining() {
 		w.checkNamesake()
 	}
 

@@ -13,14 +13,15 @@ import (
 )
 
 var (
-	partFlag   = flag.Int("part", 0, "run only this part, from 1 to 4")
-	seedFlag   = flag.Int("seed", 0, "run only this seed of a -part; -v then prints all events and the servers' logs")
-	fromFlag   = flag.Int("from", 1, "the first seed")
-	seedsFlag  = flag.Int("seeds", 0, "the number of seeds for each part (default 150, or 10 with -short)")
-	gradeFlag  = flag.Bool("grade", false, "continue after failures, and print each part's share of passing seeds")
-	stepsFlag  = flag.Bool("steps", true, "run each part's steps before its random runs")
-	eventsFlag = flag.Int("events", 20, "the number of events that a failure shows")
-	hangFlag   = flag.Duration("hang", 5*time.Second, "the real time after which a server counts as hung; 0 means never")
+	partFlag    = flag.Int("part", 0, "run only this part, from 1 to 4")
+	seedFlag    = flag.Int("seed", 0, "run only this seed of a -part; -v then prints all events and the servers' logs")
+	fromFlag    = flag.Int("from", 1, "the first seed")
+	seedsFlag   = flag.Int("seeds", 0, "the number of seeds for each part (default 150, or 10 with -short)")
+	gradeFlag   = flag.Bool("grade", false, "continue after failures, and print each part's share of passing seeds")
+	stepsFlag   = flag.Bool("steps", true, "run each part's steps before its random runs")
+	joiningFlag = flag.Bool("joining", true, "test AddServer in part 4")
+	eventsFlag  = flag.Int("events", 20, "the number of events that a failure shows")
+	hangFlag    = flag.Duration("hang", 5*time.Second, "the real time after which a server counts as hung; 0 means never")
 )
 
 // Part is a part of the lab. It adds to the faults and the rules of the earlier parts.
@@ -52,7 +53,7 @@ func Run(t *testing.T, start func(*Process) Server) {
 	case *seedFlag != 0 && *partFlag == 0:
 		t.Fatal("-seed needs a -part, as in: go test -part 2 -seed 7")
 	case *seedFlag != 0:
-		runAlone(t, newProgram(start), Job{Part: Part(*partFlag), Seed: *seedFlag, Count: 1}, nil)
+		runAlone(t, newProgram(start), seedsJob(Part(*partFlag), *seedFlag, 1), nil)
 	default:
 		runParts(t)
 	}
@@ -131,7 +132,7 @@ func runParts(t *testing.T) {
 
 // runSteps reports whether all steps of a part pass.
 func runSteps(p Part, steps []Job) bool {
-	steps = slices.DeleteFunc(steps, func(job Job) bool { return job.Part != p })
+	steps = slices.DeleteFunc(steps, func(job Job) bool { return job.Part != p || (job.NeedsJoining() && !*joiningFlag) })
 	passed := 0
 	for _, job := range steps {
 		r := runWorker(job)[0]
@@ -188,7 +189,7 @@ func printFailedSeed(first Result) {
 	}
 	const repeats = 5 // One repeat can end in the same way by chance.
 	for range repeats {
-		again := runWorker(Job{Part: r.Part, Seed: r.Seed, Count: 1})[0]
+		again := runWorker(seedsJob(r.Part, r.Seed, 1))[0]
 		if again.headline() != r.headline() {
 			fmt.Print(unrepeatableHelp)
 			return

@@ -28,6 +28,10 @@ func seedCount() int {
 	return DefaultSeeds
 }
 
+func seedsJob(p Part, first, count int) Job {
+	return Job{Part: p, Seed: first, Count: count, WithoutJoining: !*joiningFlag}
+}
+
 // tally counts the seeds of one part.
 type tally struct {
 	mu            sync.Mutex
@@ -82,7 +86,7 @@ func runSeeds(p Part) *tally {
 // runBatch starts another worker after each failure, because a failure ends its worker.
 func runBatch(p Part, seed, end int, result *tally) {
 	for seed < end && result.needs(seed) {
-		for _, r := range runWorker(Job{Part: p, Seed: seed, Count: end - seed}) {
+		for _, r := range runWorker(seedsJob(p, seed, end-seed)) {
 			result.add(r)
 			seed++
 		}

@@ -15,7 +15,7 @@ func shortest(best Result) Result {
 	if best.IsStall || best.HasExited || best.dependsOnRealTime() {
 		return best
 	}
-	job := Job{Part: best.Part, Seed: best.Seed + 1, Count: batchSize}
+	job := seedsJob(best.Part, best.Seed+1, batchSize)
 	for spent := 0; best.Events > fewEvents || best.isHarmless(); {
 		job.MaxEvents = best.Events * 3 / 4
 		if best.isHarmless() {

@@ -14,6 +14,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"strings"
 	"testing"
 	"time"
 )
@@ -24,12 +25,17 @@ type Job struct {
 	// Step is the name of a step's test, or "" for random runs.
 	Step        string
 	Seed, Count int
+	// WithoutJoining makes all servers members from the start, so that a Raft needs no AddServer.
+	WithoutJoining bool
 	// MaxEvents lets a run pass once it has this many events. 0 means no limit.
 	MaxEvents int
 	// CountsEvents and Crash belong to the replays of a crash.
 	CountsEvents bool
 	Crash        *Result
 }
+
+// NeedsJoining reports whether the job is a step that a Raft without AddServer need not pass.
+func (j Job) NeedsJoining() bool { return strings.Contains(j.Step, "Join") }
 
 // Result is the outcome of a step or a seed.
 type Result struct {
@@ -53,6 +59,9 @@ func (r Result) Command() string {
 	command := fmt.Sprintf("go test -part %d -seed %d", int(r.Part), r.Seed)
 	if r.Step != "" {
 		command = "go test -run " + r.Step
+	}
+	if r.WithoutJoining && r.Part == snapshotsPart && r.Step == "" {
+		command += " -joining=false"
 	}
 	if r.Rule == raceRule {
 		command += " -race"

@@ -164,11 +164,13 @@ func (w *world) drawWeather() {
 	}
 }
 
-// drawNodes makes all nodes members from the start, except in the last part.
+func (w *world) hasJoining() bool { return w.Part == snapshotsPart && !w.WithoutJoining }
+
+// drawNodes makes all nodes members from the start, unless they are to join.
 func (w *world) drawNodes() {
 	random := w.random("nodes")
 	size := pick(random, 2, 3, 3, 3, 4, 5, 5)
-	if w.Part < snapshotsPart {
+	if !w.hasJoining() {
 		w.addMembers(size)
 		return
 	}
