@@ -45,6 +45,14 @@ func TestPart1Step4ALoneCandidateRetriesAtRandomTimes(t *testing.T) {
 	})
 }
 
+func TestPart1Step5ACandidateWaitsOnlyForAMajority(t *testing.T) {
+	lab.Step(t, startInLab, func(c *lab.Cluster) {
+		servers := c.Start(3)
+		c.Freeze(servers[2])
+		c.AwaitLeader()
+	})
+}
+
 func TestPart2Step1AllServersApplyAWrite(t *testing.T) {
 	lab.Step(t, startInLab, func(c *lab.Cluster) {
 		c.Start(3)
@@ -112,6 +120,27 @@ func TestPart2Step7Figure8(t *testing.T) {
 	})
 }
 
+// The second server has entries that another leader has left. A short request proves only that its first entry matches,
+// so it must not commit the others, however high LeaderCommit is (Figure 2, AppendEntries 5).
+func TestPart2Step8AFollowerCommitsOnlyThroughTheLastNewEntry(t *testing.T) {
+	lab.Step(t, startInLab, func(c *lab.Cluster) {
+		servers := c.StartWithLogs("133", "1222222222222", "133")
+		c.Disconnect(servers[1])
+		c.Write(c.AwaitLeader())
+		c.ShortenRequests()
+		c.Reconnect()
+		c.Write(c.AwaitLeader())
+	})
+}
+
+func TestPart2Step9ABusyLeaderKeepsItsFollowers(t *testing.T) {
+	lab.Step(t, startInLab, func(c *lab.Cluster) {
+		c.Start(3)
+		c.AwaitLastingLeader()
+		c.KeepBusy(c.AwaitLeader())
+	})
+}
+
 func TestPart3Step1TheStateIsInAFile(t *testing.T) {
 	lab.Step(t, startInLab, func(c *lab.Cluster) {
 		c.Start(3)
@@ -169,5 +198,15 @@ func TestPart4Step5TwoServersJoin(t *testing.T) {
 		c.Start(1)
 		c.Join(2)
 		c.Write(c.AwaitLeader())
+	})
+}
+
+// The first server has added the fourth, and is lost. Only the fourth can win, because the others lack its last entry.
+// It needs the vote of the third server, which does not know that it is a member (thesis §4.1).
+func TestPart4Step6AServerThatHasJustJoinedCanWin(t *testing.T) {
+	lab.Step(t, startInLab, func(c *lab.Cluster) {
+		servers := c.StartWithNewMember("122", "12", "1", "122")
+		c.Disconnect(servers[0])
+		c.AwaitLeader()
 	})
 }

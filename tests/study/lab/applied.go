@@ -24,7 +24,7 @@ func (p *Process) OnApply(entry Entry) {
 			if entry.Index > p.toldCommit {
 				question = "No request has told it of that commit. Unless it leads, only a LeaderCommit may raise its commitIndex."
 			}
-			w.fail(p.node, "State Machine Safety (Figure 3)", "%v applies entry %v with %q, but the committed entry is %v with %q. %s",
+			w.failOn(entry.id(), p.node, "State Machine Safety (Figure 3)", "%v applies entry %v with %q, but the committed entry is %v with %q. %s",
 				p, entry.id(), entry.Command, committed.id(), committed.Command, question)
 		}
 		p.lastApplied = entry.Index
@@ -70,7 +70,7 @@ func (w *world) checkSnapshot(n *node, got Snapshot) {
 	want := w.snapshotThrough(index)
 	switch {
 	case got.last() != want.last():
-		w.fail(n, rule, "%v has a snapshot through entry %v, but that entry is %v.", n, got.last(), want.last())
+		w.failOn(got.last(), n, rule, "%v has a snapshot through entry %v, but that entry is %v.", n, got.last(), want.last())
 	case !slices.Equal(got.Members, want.Members):
 		w.fail(n, rule, "%v's snapshot has the members %v, but as of its entry %d they were %v.", n, got.Members, index, want.Members)
 	case !maps.Equal(got.Values, want.Values):

@@ -4,6 +4,7 @@ package lab
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -22,9 +23,30 @@ func (c *Cluster) Start(size int) []*node {
 // StartWithLogs starts a member for each log, in which each digit is the term of an entry. The first member starts
 // early, so it almost certainly holds the first election.
 func (c *Cluster) StartWithLogs(logs ...string) []*node {
-	w := c.w
-	w.addMembers(len(logs))
-	for i, n := range w.nodes {
+	c.w.addMembers(len(logs))
+	c.writeLogs(logs)
+	c.w.boot(c.w.nodes[0])
+	c.w.sleep(390 * ms) // This is almost the shortest election timeout.
+	return c.bootAll()
+}
+
+// StartWithNewMember takes logs as StartWithLogs does. But the last server is listed only in entry 2, which adds it.
+func (c *Cluster) StartWithNewMember(logs ...string) []*node {
+	c.w.addMembers(len(logs) - 1)
+	first := c.w.nodes[0].firstState
+	members := append(slices.Clone(first.Log.members()), c.w.addNode().Member)
+	c.w.nodes[len(logs)-1].firstState = first
+	c.writeLogs(logs)
+	for _, n := range c.w.nodes {
+		if entries := n.firstState.Log.Entries; len(entries) > 1 {
+			entries[1] = Entry{Index: 2, Term: entries[1].Term, Members: members}
+		}
+	}
+	return c.bootAll()
+}
+
+func (c *Cluster) writeLogs(logs []string) {
+	for i, n := range c.w.nodes {
 		n.firstState.CurrentTerm = 8 // This is above the term of every entry.
 		for _, digit := range logs[i][1:] {
 			log := &n.firstState.Log
@@ -33,9 +55,6 @@ func (c *Cluster) StartWithLogs(logs ...string) []*node {
 			log.Entries = append(log.Entries, entry)
 		}
 	}
-	w.boot(w.nodes[0])
-	w.sleep(390 * ms) // This is almost the shortest election timeout.
-	return c.bootAll()
 }
 
 // Join starts new servers at once, and waits until they have joined.
@@ -80,6 +99,20 @@ func (c *Cluster) AskInVain(n *node) {
 	c.Wait(longestWait + 10*ms)
 }
 
+// KeepBusy sends a leader a write every 10 ms, for longer than any election timeout. The leader must keep its term.
+func (c *Cluster) KeepBusy(leader *node) {
+	term := leader.saved.CurrentTerm
+	for range 100 {
+		command := c.w.commandOnX("set")
+		c.w.spawn(func() { _ = c.w.submit(leader, command) })
+		c.Wait(10 * ms)
+		if leader.saved.CurrentTerm != term {
+			c.w.fail(leader, "A leader sends heartbeats every 100 ms"+ofThisLab,
+				"%v loses term %d while it gets a command every 10 ms. Does each command postpone its next request?", leader, term)
+		}
+	}
+}
+
 // WriteUntilSnapshot writes more than a log may keep, and waits until all servers have saved a snapshot.
 func (c *Cluster) WriteUntilSnapshot() { c.w.checkCompaction(c.connected) }
 
@@ -88,6 +121,15 @@ func (c *Cluster) Disconnect(n *node) {
 	c.w.isolate(n)
 	c.connected = without(c.w.nodes, []*node{n})
 }
+
+// Freeze disconnects a server so that each call to it takes seconds to fail.
+func (c *Cluster) Freeze(n *node) {
+	n.isFrozen = true
+	c.Disconnect(n)
+}
+
+// ShortenRequests lets each AppendEntries that would replace an entry arrive first without that entry and the later ones.
+func (c *Cluster) ShortenRequests() { c.w.weather.shortened = 1 }
 
 // Reconnect repairs the network.
 func (c *Cluster) Reconnect() {

@@ -23,6 +23,16 @@ func (w *world) advanceCommitted(t *termRecord) {
 	}
 }
 
+// onOvertakenSuccess counts a copy that no save has shown in its own term. A follower that batches its saves may accept
+// an entry, adopt a newer term, and then save both at once.
+func (w *world) onOvertakenSuccess(c *call) {
+	t := w.term(c.Term)
+	if c.to.saved.Log.has(entryID{c.lastNew(), c.Term}) {
+		t.stored[c.to.Member] = max(t.stored[c.to.Member], c.lastNew())
+		w.advanceCommitted(t)
+	}
+}
+
 func (w *world) commitThrough(t *termRecord, last int) {
 	t.committed = max(t.committed, last)
 	for index := len(w.committed) + 1; index <= t.committed; index++ {
@@ -65,9 +75,10 @@ func (w *world) checkCommitted(n *node, action string, index int) {
 	}
 	w.checkLastNewEntry(n, index)
 	if index > log.last().index {
-		w.fail(n, commitSavedRule, "%v %s %d, but its saved log ends with entry %v.", n, action, index, log.last())
+		w.failOn(log.last(), n, commitSavedRule, "%v %s %d, but its saved log ends with entry %v.", n, action, index, log.last())
 	}
-	w.fail(n, followerCommitRule, "%v %s %v, but only %d entries are committed. It does not lead term %d, so only a LeaderCommit may raise its commitIndex.",
+	w.failOn(log.idAt(index), n, followerCommitRule, "%v %s %v, but only %d entries are committed. It does not lead term %d, so only a LeaderCommit may raise its commitIndex. "+
+		"Does newRaft take more than its snapshot for committed?",
 		n, action, log.idAt(index), len(w.committed), n.saved.CurrentTerm)
 }
 
@@ -83,15 +94,16 @@ func (w *world) failLeadersCommit(n *node, action string, index int) {
 	members := log.members()
 	holders := w.holders(members, id)
 	if id.term == n.saved.CurrentTerm || !isMajority(holders, members) {
-		w.fail(n, "Commit only what a majority has saved (Figure 2, Leaders)",
-			"%v %s %v. Of the members %v, only %v have saved it. Is the count wrong, or is a matchIndex too high?",
+		w.failOn(id, n, "Commit only what a majority has saved (Figure 2, Leaders)",
+			"%v %s %v. Of the members %v, only %v have saved it. Is the count wrong, or is a matchIndex too high? "+
+				"Does newRaft take more than its snapshot for committed?",
 			n, action, id, members, holders)
 	}
 	remark := ""
 	if len(holders) == len(members) {
 		remark = harmlessRemark
 	}
-	w.fail(n, "Count replicas only for entries of the current term (§5.4.2, Figure 8)",
+	w.failOn(id, n, "Count replicas only for entries of the current term (§5.4.2, Figure 8)",
 		"%v %s %v. A majority has that entry, but no majority has an entry of the leader's term %d. "+
 			"Is the check of the term missing, or is a matchIndex too high?%s", n, action, id, n.saved.CurrentTerm, remark)
 }
@@ -102,10 +114,10 @@ func (w *world) failUnsavedCommit(n *node, action string, index int) {
 	unsaved := entryID{max(index, log.last().index+1), n.saved.CurrentTerm}
 	holders := w.holders(log.members(), unsaved)
 	if isMajority(holders, log.members()) {
-		w.fail(n, "A leader saves an entry before it commits it"+ofThisLab, "%v %s %d, although only its followers %v have saved entry %v. "+
+		w.failOn(unsaved, n, "A leader saves an entry before it commits it"+ofThisLab, "%v %s %d, although only its followers %v have saved entry %v. "+
 			"Thesis §10.2.1 allows that, but this lab requires the leader's own save too.", n, action, index, holders, unsaved)
 	}
-	w.fail(n, commitSavedRule, "%v %s %d, but has not saved entry %v. Its saved log ends with entry %v.",
+	w.failOn(unsaved, n, commitSavedRule, "%v %s %d, but has not saved entry %v. Its saved log ends with entry %v.",
 		n, action, index, unsaved, log.last())
 }
 
@@ -131,7 +143,7 @@ func (w *world) checkLastNewEntry(n *node, index int) {
 		c.handledAt = w.now() // The report then explains the invention, however late the entry is applied.
 		n.process.lastInvented = c
 	}
-	w.fail(n, "Commit at most through the last new entry (Figure 2, AppendEntries 5)",
+	w.failOn(n.saved.Log.idNear(index), n, "Commit at most through the last new entry (Figure 2, AppendEntries 5)",
 		"%v commits its entry %v after %v. That request proves only that the logs match through index %d. "+
 			"The later entries of %v may be left over from another leader.", n, n.saved.Log.idNear(index), c, c.lastNew(), n)
 }

@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"path"
 	"regexp"
 	"runtime"
 	"strings"
@@ -14,8 +15,9 @@ import (
 )
 
 const (
-	raceRule  = "No data races (the Go memory model)"
-	crashRule = "A server must not crash" + ofThisLab
+	raceRule     = "No data races (the Go memory model)"
+	crashRule    = "A server must not crash" + ofThisLab
+	labCrashRule = "None: the lab itself has crashed"
 	// eventMark is what the first replay prints after each event.
 	eventMark = 0
 )
@@ -77,7 +79,7 @@ func withEvents(failure Result) Result {
 	job := failure.Job
 	job.Count = 1
 	job.Crash = foreseeCrash(job)
-	if replayed := runWorker(job)[0]; replayed.Rule == failure.Rule {
+	if replayed := runWorker(job)[0]; replayed.Rule == failure.Rule || replayed.Rule == labCrashRule {
 		return replayed
 	}
 	return failure
@@ -91,30 +93,55 @@ func (w *world) anticipateCrash() {
 	if w.Crash == nil || w.Crash.Events != len(w.events) {
 		return
 	}
-	message := w.Crash.Explanation
+	rule, message := crashRule, w.Crash.Explanation
 	if crashStart.MatchString(message) {
 		firstLine, _, _ := strings.Cut(message, "\n")
 		_, stack, _ := strings.Cut(message, "[running")
 		stack, _, _ = strings.Cut(stack, "\n\n")
-		message = firstLine + "\n" + explainPanic(w.keepOwn(parseStack(stack)))
+		rule, message = w.explainPanic(parseStack(stack))
+		message = firstLine + "\n" + message
 	}
-	publish(w.describeFailure(w.now(), w.events[len(w.events)-1].node, crashRule, "or soon after, %s", message))
+	publish(w.describeFailure(w.now(), w.events[len(w.events)-1].node, rule, "or soon after, %s", message))
 	if isWorker() { // Otherwise the real crash follows, with the log lines that lead to it.
 		os.Exit(1)
 	}
 }
 
-// explainPanic adds the usual causes of a panic in the given log.go.
-func explainPanic(stack frames) string {
-	if stack.innermost().file != "log.go" {
-		return stack.String()
+// reportPanic must be deferred. n is the node whose code the goroutine has entered, or nil.
+func (w *world) reportPanic(n *node) {
+	problem := recover()
+	if problem == nil {
+		return
 	}
-	return stack.String() + `Your code has asked the log for an index that is beyond its last entry, or inside its snapshot.
-The number in the panic is a position in Entries, which is negative inside the snapshot. These are the usual causes:
-  - A late or repeated reply has moved nextIndex. Compute it from that call's args, and do not add or subtract.
-  - A snapshot has replaced the entry. The leader must then send the snapshot, and a follower must skip the entry.
-  - A request has lowered commitIndex, or has raised it beyond the log.`
+	rule, explanation := w.explainPanic(callers(allFrames).resolve())
+	if rule == labCrashRule {
+		w.fail(nil, rule, "the lab panics: %v\n%s", problem, explanation)
+	}
+	w.fail(n, rule, "%v panics: %v\n%s", n, problem, explanation)
 }
+
+// explainPanic says whose code has panicked, and where.
+func (p program) explainPanic(stack []runtime.Frame) (rule, explanation string) {
+	own := p.keepOwn(stack)
+	if place, isInLab := p.placeInLab(stack); isInLab {
+		return labCrashRule, fmt.Sprintf("      lab/%s:%d\n%v%s", path.Base(place.File), place.Line, own, labCrashHelp)
+	}
+	if own.innermost().file == "log.go" {
+		return crashRule, own.String() + logPanicHelp
+	}
+	return crashRule, own.String()
+}
+
+const labCrashHelp = "Unless that message is about one of your types or arguments, this is a bug in the lab, and not in your Raft."
+
+const logPanicHelp = `Your code has asked the log for an index that is beyond its last entry, or inside its snapshot.
+The number in the panic is a position in Entries, which is negative inside the snapshot. Where does the index come from?
+  - nextIndex: Each new leader must reset it. Ignore a reply from an older term. A reply may also be late or
+    repeated, so compute nextIndex from that call's args, and do not add or subtract.
+  - PrevLogIndex: It may be beyond the follower's log, so compare it with the last index first.
+  - lastApplied: The next entry to apply is lastApplied+1. After a restore, lastApplied must be the snapshot's index.
+  - commitIndex: A request must not lower it, nor raise it beyond the request's last new entry.
+  - Any of them: A snapshot may have replaced the entry. The leader then sends the snapshot, and a follower skips the entry.`
 
 // serverLog shows the output of package log only with -v. It turns must and log.Fatal into a failure.
 type serverLog struct{ w *world }

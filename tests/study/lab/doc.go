@@ -5,6 +5,18 @@
 // limits, so no edit of the Raft can change what is checked. It imports only the standard library, because each
 // student gets a copy.
 //
+// The code uses these words:
+//
+//   - A node is a machine. A process is one run of a server on a node, up to a crash.
+//   - The world is the cluster of one step or one seed, with all that the lab knows about it.
+//   - A story is the script of a step.
+//   - The weather is a seed's rates of faults, such as the share of lost messages. The world is calm once they end.
+//   - A new leader or member is harassed if the lab cuts it off at the worst moment.
+//   - A staged fault is a sequence of faults that chance would seldom find.
+//   - An invented request is one that a correct leader could have sent, although the tested leader has not.
+//   - A vote has settled once its server can no longer be between two saves.
+//   - A gap is the first missing fact that explains why a cluster makes no progress.
+//
 // These files run the steps and the seeds:
 //
 //   - run.go, seeds.go: the flags, the parts and the grade.

@@ -75,11 +75,12 @@ func (w *world) checkCandidate(c *call) {
 	t := w.term(c.Term)
 	log := t.votedWith[n]
 	if !t.isCandidate(n) {
-		w.fail(n, saveBeforeCallRule, "%v sends %v, but has not saved a vote for itself in that term.", n, c)
+		w.fail(n, saveBeforeCallRule, "%v sends %v, but has not saved a vote for itself in that term. Does it call r.persist first? "+
+			"Does it build the request while it is still that candidate, with no Unlock since the start of the election?", n, c)
 	}
 	isOpen := t.leader == nil && n.saved.CurrentTerm == c.Term // Afterwards, the log may change and no vote counts.
 	if isOpen && log.last() != (entryID{c.LastLogIndex, c.LastLogTerm}) {
-		w.fail(n, argumentsRule, "%v sends %v, but its saved log ends with entry %v.", n, c, log.last())
+		w.failOn(log.last(), n, argumentsRule, "%v sends %v, but its saved log ends with entry %v.", n, c, log.last())
 	}
 }
 
@@ -102,7 +103,7 @@ func (w *world) onLeader(n *node, term int) {
 	voters := w.voters(n, t)
 	if !isMajority(voters, members) {
 		w.fail(n, majorityRule, "%v acts as the leader of term %d. In that term, it has only the votes of %v, among %d members. "+
-			"Does it count a vote twice, a refusal, or a vote of another term? Does it send AppendEntries before it has won?",
+			"A majority is more than half. Does it count a vote twice, a refusal, or a vote of another term? Does it send AppendEntries before it has won?",
 			n, term, voters, len(members))
 	}
 	w.milestone("%v leads term %d", n, term)

@@ -12,9 +12,17 @@ type gap struct {
 	node   *node
 	format string
 	args   []any
+	entry  entryID // the entry that the picture marks, if any
 }
 
-func blame(n *node, format string, args ...any) *gap { return &gap{n, format, args} }
+func blame(n *node, format string, args ...any) *gap {
+	return &gap{node: n, format: format, args: args}
+}
+
+func (g *gap) about(entry entryID) *gap {
+	g.entry = entry
+	return g
+}
 
 const everyMemberQuestion = " Does its loop reach every member, with a goroutine for each call?"
 
@@ -48,10 +56,14 @@ func (w *world) voteGap(group []*node, n *node, term int) *gap {
 	for _, voter := range without(group, []*node{n}) {
 		c := t.lastAnswered[link{n, voter}]
 		switch {
+		case !slices.Contains(t.votedWith[n].members(), voter.Member):
 		case t.lastSent[link{n, voter}] == nil:
 			return blame(n, "%v is a candidate in term %d, but has sent no RequestVote to %v.%s", n, term, voter, everyMemberQuestion)
 		case c != nil && c.err != nil:
 			return c.errorGap()
+		case c != nil && c.couldVote && !slices.Contains(voter.saved.Log.members(), n.Member):
+			return blame(voter, "%v refuses its vote to %v, which its log does not list yet. But %v is a member, and needs that vote (thesis §4.1). "+
+				"Ignore a RequestVote only while a leader is alive (§6), and not because its sender is unknown.", voter, n, n)
 		case c != nil && c.couldVote:
 			return blame(voter, "%v replies without VoteGranted to %v of %v. Yet it has voted for no other server in that term, and its own log, "+
 				"which ends with %v, is not more up-to-date. Does it compare as in §5.4.1, and set the fields of *reply?", voter, c, n, voter.saved.Log.last())
@@ -74,7 +86,8 @@ func (w *world) unusedVictory(n *node, term int) *gap {
 		return blame(n, "%v is the only member, so its own vote is a majority. But it starts one election after another.", n)
 	}
 	return blame(n, "%v has the votes of a majority in term %d, namely of %v, but has sent no AppendEntries. "+
-		"Does it count its own vote, become the leader when a reply completes the majority, and then send heartbeats?", n, term, voters)
+		"Does it count its own vote, become the leader as soon as a reply completes the majority, without waiting for the other "+
+		"replies, and then send heartbeats?", n, term, voters)
 }
 
 // heartbeatGap explains why the winner of a term has not kept its followers.
@@ -94,7 +107,7 @@ func (w *world) heartbeatGap(group []*node, n *node, term int) *gap {
 	for _, other := range w.nodes {
 		if other.saved.VotedFor == other.ID && !slices.Contains(t.log.members(), other.Member) {
 			return blame(other, "The leader %v has lost term %d. Do the elections of %v, which is not a member, depose each leader (§6)? "+
-				"Both the followers and the leader must ignore its RequestVote.", n, term, other)
+				"A leader, and a follower that has just heard from its leader, must ignore every RequestVote.", n, term, other)
 		}
 	}
 	rival := next.firstCandidate
@@ -145,7 +158,7 @@ func (w *world) commandGap(group []*node, n *node, command Command, err error) *
 		return w.entryGap(group, index)
 	}
 	return blame(leader, "The leader %v has applied entry %v, but the client of that entry gets the error %q. Does applying an entry "+
-		"wake the Propose that waits for it?", leader, leader.saved.Log.idNear(index), err)
+		"wake the Propose that waits for it?", leader, leader.saved.Log.idNear(index), err).about(leader.saved.Log.idNear(index))
 }
 
 // entryGap explains why some node of a group has not applied an entry of the leader.
@@ -158,14 +171,14 @@ func (w *world) entryGap(group []*node, index int) *gap {
 	if index <= len(w.committed) && leader.process.lacksCommandThrough(index) {
 		return blame(leader, "%v have saved entry %v, which is a majority. But the leader %v has applied only the entries through index %d. Does it "+
 			"update matchIndex, count its own copy, look as far as its last entry, skip entries of older terms in that search, and apply what it commits?",
-			w.holders(leader.saved.Log.members(), id), id, leader, leader.process.lastApplied)
+			w.holders(leader.saved.Log.members(), id), id, leader, leader.process.lastApplied).about(id)
 	}
 	for _, n := range without(group, []*node{leader}) {
 		if missing := w.followerGap(leader, n, id); missing != nil {
-			return missing
+			return missing.about(id)
 		}
 	}
-	return blame(leader, "The leader %v has not committed entry %v. Has it appended an entry of its own term?", leader, id)
+	return blame(leader, "The leader %v has not committed entry %v. Has it appended an entry of its own term?", leader, id).about(id)
 }
 
 func (w *world) followerGap(leader, n *node, id entryID) *gap {
@@ -180,7 +193,7 @@ func (w *world) followerGap(leader, n *node, id entryID) *gap {
 	case !c.reply.Success && n.saved.Log.has(c.previous()):
 		return blame(n, "%v replies without Success to %v, although its log %v has the previous entry.", n, c, n.saved.Log)
 	case !c.reply.Success:
-		return blame(leader, "%v, whose log is %v, still has to reject %v. Does the leader %v lower nextIndex after a rejection, "+
+		return blame(leader, "%v, whose log is %v, still has to reject %v. Does the leader %v lower nextIndex after each rejection, even of a heartbeat, "+
 			"and send its snapshot if that has replaced the next entry?", n, n.saved.Log, c, leader)
 	case c.lastNew() < id.index:
 		return blame(leader, "The leader %v has saved entry %v, but its requests to %v stop before that entry, as in %v. "+

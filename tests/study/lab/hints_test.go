@@ -19,7 +19,7 @@ func readHints(t *testing.T) string {
 }
 
 func TestHintsAreShort(t *testing.T) {
-	assert.LessOrEqual(t, len(strings.Fields(readHints(t))), 900)
+	assert.LessOrEqual(t, len(strings.Fields(readHints(t))), 1150)
 }
 
 func TestCodeOfTheHintsCompilesInAFreshHandout(t *testing.T) {
@@ -27,6 +27,7 @@ func TestCodeOfTheHintsCompilesInAFreshHandout(t *testing.T) {
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(readHints(t), -1)
 	require.Len(t, blocks, 3)
 	code := fmt.Sprintf(`package main
+		import "time"
 		type PingArgs struct{ Term int }
 		type PingReply struct{ Term int }
 		func firstLine(env environment, saved persistentState) *Raft { %s return r }

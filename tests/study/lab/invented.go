@@ -6,6 +6,7 @@ package lab
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"time"
 )
 
@@ -17,9 +18,12 @@ func (w *world) duplicate(original *call) {
 	}
 	random := original.randomFor("duplicate")
 	var c *call
-	if w.Part == snapshotsPart && original.LeaderCommit > 0 && chance(random, 0.1) {
+	switch {
+	case w.Part == electionsPart: // Short requests belong to part 2, which has a step that explains them.
+		c = original.withFirstEntries(len(original.Entries))
+	case w.Part == snapshotsPart && original.LeaderCommit > 0 && chance(random, 0.1):
 		c = w.inventSnapshot(original, max(1, original.LeaderCommit-random.IntN(3)))
-	} else {
+	default:
 		c = original.withFirstEntries(random.IntN(len(original.Entries) + 1))
 	}
 	w.after(upTo(random, pick(random, ms, 200*ms, callTimeout)), func() {
@@ -36,21 +40,22 @@ func (w *world) duplicate(original *call) {
 // overtake runs when an AppendEntries arrives. It may first deliver a request that is awkward for this follower.
 func (w *world) overtake(c *call) {
 	p := c.to.process
-	if c.method != appendEntries || !p.isUp() || w.weather.duplicated == 0 || c.LeaderCommit <= p.lastApplied {
+	if c.method != appendEntries || !p.isUp() || c.LeaderCommit <= p.lastApplied {
 		return
 	}
 	random := c.randomFor("overtake")
-	hasLeftover := len(c.Entries) > 0 && p.saved.Log.conflictsWith(c.Entries[0].id())
+	conflict := slices.IndexFunc(c.Entries, func(e Entry) bool { return p.saved.Log.conflictsWith(e.id()) })
 	var invented *call
 	switch {
-	case hasLeftover && chance(random, 0.5):
-		invented = c.withFirstEntries(0) // The follower must not commit the entry that another leader has left.
+	case conflict >= 0 && chance(random, w.weather.shortened):
+		invented = c.withFirstEntries(conflict) // The follower must not commit the entry that another leader has left.
 	case w.Part == snapshotsPart && chance(random, w.weather.duplicated/2):
 		invented = w.inventSnapshot(c, c.LeaderCommit) // The follower must keep its later entries.
 	default:
 		return
 	}
 	_, _ = w.deliver(invented) // Nobody waits for the reply.
+	w.sleep(2 * tickInterval)  // The follower may apply what it has committed before the real request repairs its log.
 }
 
 // interruptApplying runs when a follower has accepted a request. If the follower pauses before it has applied the

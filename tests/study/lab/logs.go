@@ -52,15 +52,15 @@ func (w *world) checkLogMatching(n *node) {
 		first, isKnown := w.entries[entry.id()]
 		switch {
 		case entry.Index != previous.index+1 || entry.Term < previous.term:
-			w.fail(n, matchingRule, "%v saves entry %v right after entry %v. Indexes must rise by 1, and terms must not fall. "+
+			w.failOn(entry.id(), n, matchingRule, "%v saves entry %v right after entry %v. Indexes must rise by 1, and terms must not fall. "+
 				"Does a leader set Index and Term? Does a follower check PrevLogIndex, skip the entries that it has, and delete all entries from a conflict on?", n, entry.id(), previous)
 		case !isKnown:
 			w.entries[entry.id()] = linkedEntry{entry, previous}
 		case !entry.equals(first.Entry):
-			w.fail(n, matchingRule, "%v saves the entry %+v, but an earlier save had %+v. Only the leader of a term may create its entries.",
+			w.failOn(entry.id(), n, matchingRule, "%v saves the entry %+v, but an earlier save had %+v. Only the leader of a term may create its entries.",
 				n, entry, first.Entry)
 		case previous != first.previous:
-			w.fail(n, matchingRule, "%v saves entry %v after entry %v, but its leader has put it after entry %v.",
+			w.failOn(entry.id(), n, matchingRule, "%v saves entry %v after entry %v, but its leader has put it after entry %v.",
 				n, entry.id(), previous, first.previous)
 		}
 		previous = entry.id()
@@ -71,19 +71,19 @@ func (w *world) checkDeletions(n *node, old Log) {
 	const rule = "Only a conflict deletes entries (Figure 2, AppendEntries 3; Figure 13, step 6)"
 	log := n.saved.Log
 	if log.Snapshot.LastIncludedIndex < old.Snapshot.LastIncludedIndex {
-		w.fail(n, "Snapshots only advance (§7)", "%v replaces its snapshot through entry %v with an older snapshot.%s", n, old.Snapshot.last(), n.restartHint())
+		w.failOn(old.Snapshot.last(), n, "Snapshots only advance (§7)", "%v replaces its snapshot through entry %v with an older snapshot.%s", n, old.Snapshot.last(), n.restartHint())
 	}
 	for _, entry := range old.Entries {
 		switch {
 		case log.has(entry.id()):
 		case !n.process.hasSaved && entry.Index <= len(w.committed) && entry.equals(w.committed[entry.Index-1]):
-			w.fail(n, durableRule, "%v saves a log without the committed entry %v, which it had at its start.%s", n, entry.id(), n.restartHint())
+			w.failOn(entry.id(), n, durableRule, "%v saves a log without the committed entry %v, which it had at its start.%s", n, entry.id(), n.restartHint())
 		case w.isLeader(n):
-			w.fail(n, "Leader Append-Only (Figure 3)", "%v has won term %d, and now deletes entry %v.", n, n.saved.CurrentTerm, entry.id())
+			w.failOn(entry.id(), n, "Leader Append-Only (Figure 3)", "%v has won term %d, and now deletes entry %v.", n, n.saved.CurrentTerm, entry.id())
 		case n.confirmed.term == n.saved.CurrentTerm && entry.Index <= n.confirmed.index:
-			w.fail(n, rule, "%v has confirmed entry %v to its leader, and now deletes it. Was the request a late one, or has an older state been saved late?", n, entry.id())
+			w.failOn(entry.id(), n, rule, "%v has confirmed entry %v to its leader, and now deletes it. Was the request a late one, or has an older state been saved late?", n, entry.id())
 		case slices.ContainsFunc(w.term(n.saved.CurrentTerm).log.Entries, entry.equals):
-			w.fail(n, rule, "%v deletes entry %v, although its leader has the same entry.", n, entry.id())
+			w.failOn(entry.id(), n, rule, "%v deletes entry %v, although its leader has the same entry.", n, entry.id())
 		}
 	}
 }

@@ -41,7 +41,7 @@ func (w *world) onSend(c *call) {
 	}
 	leaderLog := w.term(c.Term).log
 	if c.PrevLogIndex <= leaderLog.last().index && !leaderLog.has(c.previous()) {
-		w.fail(n, argumentsRule, "%v sends %v, but its log in that term has entry %v.", n, c, leaderLog.idAt(c.PrevLogIndex))
+		w.failOn(leaderLog.idAt(c.PrevLogIndex), n, argumentsRule, "%v sends %v, but its log in that term has entry %v.", n, c, leaderLog.idAt(c.PrevLogIndex))
 	}
 }
 
@@ -90,6 +90,9 @@ func (w *world) onReply(c *call, r reply, before State) {
 		vote := w.term(c.Term).votedFor[n]
 		c.couldVote = (vote == "" || vote == c.CandidateID) && c.isUpToDate(before.Log.last())
 	}
+	if r.Success && c.Term < n.saved.CurrentTerm {
+		w.onOvertakenSuccess(c)
+	}
 	if c.method == requestVote || c.Term != n.saved.CurrentTerm {
 		return
 	}
@@ -133,7 +136,7 @@ func (w *world) checkTerms(c *call, r reply, termBefore int) {
 func (w *world) onConfirm(c *call, id entryID) {
 	n := c.to
 	if !n.saved.Log.has(id) {
-		w.fail(n, "Confirm only what is saved (Figure 2, AppendEntries 2 to 4; Figure 13)",
+		w.failOn(id, n, "Confirm only what is saved (Figure 2, AppendEntries 2 to 4; Figure 13)",
 			"%v's reply to %v confirms entry %v, but its saved log is %v. Does it check PrevLogIndex and PrevLogTerm, also in a heartbeat? "+
 				"Does it replace a conflicting entry, and call r.persist before it replies?", n, c, id, n.saved.Log)
 	}

@@ -12,6 +12,11 @@ import (
 
 const lockingRule = "Unlock before you wait, return or lock again" + ofThisLab
 
+// After many Locks at one instant, an Unlock lets a nanosecond pass. A real clock never stands still, so a correct
+// loop may sleep until a deadline, and then wait for time.Now().After(deadline). The first limit is far beyond what
+// any other server needs. The later limit is lower, so that such a loop does not slow down the test.
+const firstSpinLimit, laterSpinLimit = 1000, 50
+
 // Mutex is made of a channel, so the simulated clock runs on while a goroutine waits for it.
 type Mutex struct {
 	p      *Process
@@ -19,6 +24,9 @@ type Mutex struct {
 	alarm  *time.Timer   // goes off if the mutex stays locked
 	isUsed atomic.Bool
 	waits  []wait // is guarded by the world's mutex
+	// The token guards these fields. locks counts the Locks at the instant lockedAt.
+	locks, spinLimit int
+	lockedAt         time.Duration
 }
 
 // wait is a Lock or a call that began while the mutex was locked. The holder itself may be the one that waits.
@@ -28,7 +36,9 @@ type wait struct {
 	stack  callStack
 }
 
-func newMutex(p *Process) *Mutex { return &Mutex{p: p, token: make(chan struct{}, 1)} }
+func newMutex(p *Process) *Mutex {
+	return &Mutex{p: p, token: make(chan struct{}, 1), spinLimit: firstSpinLimit}
+}
 
 // Lock may pause first. It fails the seed if simulated time passes before the Unlock.
 func (m *Mutex) Lock() {
@@ -39,6 +49,10 @@ func (m *Mutex) Lock() {
 	}
 	w := m.p.w
 	lockedAt := w.now()
+	if lockedAt != m.lockedAt {
+		m.lockedAt, m.locks = lockedAt, 0
+	}
+	m.locks++
 	const framesToServer = 2 // The server locks either directly or through sync.Cond.
 	holder := callers(framesToServer)
 	limit := 1 + min(w.untilPausesEnd(), 5*longestPause) // The holder may hand something to a paused goroutine.
@@ -57,7 +71,14 @@ func (m *Mutex) Unlock() {
 		return
 	}
 	m.alarm.Stop()
+	isSpinning := m.locks >= m.spinLimit
+	if isSpinning {
+		m.spinLimit = laterSpinLimit
+	}
 	<-m.token
+	if isSpinning {
+		time.Sleep(time.Nanosecond)
+	}
 	m.p.pause("after the Unlock")
 }
 

@@ -70,6 +70,9 @@ func (p *Process) Call(to Member, method string, args, result any) error {
 		w.sleep(500 * ms)
 		return errNoReply
 	}
+	if result != nil && reflect.TypeOf(result).Kind() != reflect.Pointer {
+		w.fail(p.node, callRule, "%v passes r.call a %T for the reply, which r.call cannot fill in. Pass &reply.", p, result)
+	}
 	return w.exchange(p.newCall(to, method, args), args, result)
 }
 
@@ -124,11 +127,13 @@ func (w *world) exchange(c *call, args, result any) error {
 	if !w.travel(link{c.from.node, c.to}, c.random) {
 		return w.timeOut(c)
 	}
+	w.releaseVotes(c)
 	w.overtake(c)
 	answer, err := w.deliver(c)
 	if err == errNoReply || !w.travel(link{c.to, c.from.node}, c.random) {
 		return w.timeOut(c)
 	}
+	w.holdVote(c)
 	w.holdReply(c)
 	if c.from.isDead {
 		return errNoReply
@@ -147,6 +152,9 @@ func (w *world) exchange(c *call, args, result any) error {
 // timeOut lets some calls fail soon, as after a refused connection.
 func (w *world) timeOut(c *call) error {
 	duration := upTo(c.random, pick(c.random, 100*ms, callTimeout, callTimeout))
+	if c.to.isFrozen {
+		duration = callTimeout
+	}
 	w.sleep(c.sentAt + duration - w.now())
 	if c.isRaft() && !c.from.isDead && w.isLive() { // In a report, these events would crowd out the others.
 		fmt.Println(event{at: w.now(), format: "%v gets no reply from %v, for its %v", args: []any{c.from, c.to, c}})

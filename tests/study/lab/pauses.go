@@ -27,11 +27,20 @@ func (w *world) untilPausesEnd() time.Duration { return max(0, w.pausesEnd()-w.n
 func (p *Process) pause(moment string) {
 	w := p.w
 	began := w.now()
-	if !w.hasPauses() || began >= faultsLast || !chance(w.random("pause", p.ID, moment), w.pausedShare) {
+	if !w.hasPauses() || began >= faultsLast {
 		return
 	}
+	// Finding the caller is slow, so only part 1 lets each function of one instant draw for itself. holdVote needs that.
 	const framesToServer = 4
-	place := w.ownFrames(callers(framesToServer)).innermost()
+	stack := callers(framesToServer)
+	caller := ""
+	if w.Part == electionsPart {
+		caller = w.ownFrames(stack).innermost().declaredName()
+	}
+	if !chance(w.random("pause", p.ID, moment+caller), w.pausedShare) {
+		return
+	}
+	place := w.ownFrames(stack).innermost()
 	// Goroutines that resume at the same instant run in a random order, so each function gets its own duration. The
 	// line must not matter, or a new log.Printf would change the seed.
 	duration := upTo(w.random("duration", p.ID, moment, place.declaredName()), longestPause)

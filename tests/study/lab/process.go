@@ -124,12 +124,7 @@ func (p *Process) callLeader(method string, args, reply any) error {
 
 // enter runs the server's code.
 func (p *Process) enter(f func()) {
-	defer func() {
-		problem := recover()
-		if problem != nil {
-			p.w.fail(p.node, crashRule, "%v panics: %v\n%s", p, problem, explainPanic(p.w.ownFrames(callers(allFrames))))
-		}
-	}()
+	defer p.w.reportPanic(p.node)
 	p.w.unlocked(f)
 }
 

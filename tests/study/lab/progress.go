@@ -69,6 +69,9 @@ func (w *world) checkService(group []*node) {
 	if w.Part < logPart {
 		return
 	}
+	if len(group) > 1 { // A follower must catch up without the help of a client's command.
+		w.awaitAppliedThrough(group, w.awaitLeader(group, stableTime).process.lastApplied)
+	}
 	for _, n := range group {
 		w.awaitService(group, n, "set")
 		w.awaitService(group, n, "get")
@@ -110,8 +113,9 @@ func (w *world) awaitService(group []*node, n *node, op string) {
 	w.await(availableRule, isServed, func() *gap { return w.commandGap(group, n, command, err) })
 }
 
-func (w *world) awaitApplied(group []*node) {
-	committed := len(w.committed)
+func (w *world) awaitApplied(group []*node) { w.awaitAppliedThrough(group, len(w.committed)) }
+
+func (w *world) awaitAppliedThrough(group []*node, committed int) {
 	for _, n := range group {
 		hasApplied := func() bool { return !n.process.lacksCommandThrough(committed) }
 		w.await("Every server applies what is committed (§5.3)", hasApplied, func() *gap { return w.entryGap(group, committed) })
@@ -131,7 +135,7 @@ func (w *world) checkCompaction(group []*node) {
 		}
 		w.await("Take a snapshot after 4096 bytes"+ofThisLab, hasSnapshot, func() *gap {
 			return blame(n, "%v has saved no snapshot through entry %v, although it has applied more than %d bytes of entries.",
-				n, w.committed[large-1].id(), maxLogBytes)
+				n, w.committed[large-1].id(), maxLogBytes).about(w.committed[large-1].id())
 		})
 	}
 }
@@ -164,7 +168,7 @@ func (w *world) await(rule string, isDone func() bool, explain func() *gap) {
 	for !isDone() {
 		if w.now() > began+limit {
 			missing := explain()
-			w.fail(missing.node, rule, "the test stops waiting. "+missing.format, missing.args...)
+			w.failOn(missing.entry, missing.node, rule, "the test stops waiting. "+missing.format, missing.args...)
 		}
 		w.sleep(100 * ms)
 	}

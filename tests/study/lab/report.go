@@ -54,12 +54,17 @@ func (w *world) fail(n *node, rule, format string, args ...any) {
 	w.failAt(w.now(), n, rule, format, args...)
 }
 
+// failOn is like fail, and marks one of the node's entries in the picture.
+func (w *world) failOn(guilty entryID, n *node, rule, format string, args ...any) {
+	w.guilty = guilty
+	w.fail(n, rule, format, args...)
+}
+
 func (w *world) failAt(at time.Duration, culprit *node, rule, format string, args ...any) {
 	publish(w.describeFailure(at, culprit, rule, format, args...))
 	os.Exit(1)
 }
 
-// describeFailure marks the first entry among the arguments in the picture.
 func (w *world) describeFailure(at time.Duration, culprit *node, rule, format string, args ...any) Result {
 	explanation := fmt.Sprintf("At %.4fs, %s", at.Seconds(), strings.TrimSpace(fmt.Sprintf(format, args...)))
 	if culprit != nil {
@@ -74,13 +79,7 @@ func (w *world) describeFailure(at time.Duration, culprit *node, rule, format st
 		fmt.Fprintf(&report, "  %v: %v, members %v%s\n", n, n.saved, n.saved.Log.members(), w.describeProcess(n))
 	}
 	r := Result{Job: w.Job, Rule: rule, Explanation: explanation, Report: report.String(), Events: len(w.events), IsStall: w.isCalm}
-	var guilty entryID
-	for _, arg := range slices.Backward(args) {
-		if id, isEntry := arg.(entryID); isEntry {
-			guilty = id
-		}
-	}
-	r.Picture = w.draw(r, at, culprit, guilty)
+	r.Picture = w.draw(r, at, culprit, w.guilty)
 	return r
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"dbdb/tests/mutants/mutant"
 	"dbdb/tests/study/typedlogs"
 )
 
@@ -105,5 +106,24 @@ func TestPictureHasThePlaygroundsColors(t *testing.T) {
 		class := strings.TrimSpace(termShape("", term).Class)
 
 		assert.Contains(t, pictureTemplate, fmt.Sprintf(".%s { --term: %s }", class, color))
+	}
+}
+
+func TestPanicInTheLabIsNotTheStudents(t *testing.T) {
+	h := newHandout(t)
+	h.solve(t, mini, mutant.Mutant{})
+	file := filepath.Join(string(h), "lab/elections.go")
+	source, err := os.ReadFile(file)
+	require.NoError(t, err)
+	for goroutine, call := range map[string]string{
+		"of the lab":           "w.recordRole(n, \"candidate\")",
+		"that a server starts": "w.milestone(\"%v leads term %d\", n, term)",
+	} {
+		broken := strings.Replace(string(source), call, "w.random().IntN(0)", 1)
+		require.NoError(t, os.WriteFile(file, []byte(broken), 0o644))
+
+		output, _ := h.run("test", "-vet=off", "-part=1")
+
+		assert.Regexp(t, labCrashRule+`(?s).*invalid argument to IntN\s+lab/elections.go.*a bug in the lab`, output, goroutine)
 	}
 }

@@ -62,15 +62,30 @@ func (fs frames) hasOtherLineOf(other frame) bool {
 }
 
 // ownFrames returns the frames of a stack that are in the servers' code.
-func (p program) ownFrames(stack callStack) frames {
-	var all []runtime.Frame
+func (p program) ownFrames(stack callStack) frames { return p.keepOwn(stack.resolve()) }
+
+func (stack callStack) resolve() (all []runtime.Frame) {
 	resolved := runtime.CallersFrames(stack)
 	for hasMore := len(stack) > 0; hasMore; {
 		var next runtime.Frame
 		next, hasMore = resolved.Next()
 		all = append(all, next)
 	}
-	return p.keepOwn(all)
+	return all
+}
+
+// placeInLab returns the innermost frame of the lab, unless a frame of the servers' code comes first.
+func (p program) placeInLab(stack []runtime.Frame) (place runtime.Frame, isInLab bool) {
+	_, thisFile, _, _ := runtime.Caller(0)
+	for _, f := range stack {
+		switch path.Dir(f.File) {
+		case p.folder:
+			return f, false
+		case path.Dir(thisFile):
+			return f, true
+		}
+	}
+	return place, false
 }
 
 func (p program) keepOwn(all []runtime.Frame) (own frames) {

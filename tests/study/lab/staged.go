@@ -11,7 +11,7 @@ func (w *world) stageOpening() {
 		return
 	}
 	usual := w.weather
-	w.weather = weather{delay: usual.delay, held: usual.held, duplicated: usual.duplicated}
+	w.weather = weather{delay: usual.delay, held: usual.held, duplicated: usual.duplicated, shortened: usual.shortened}
 	defer func() { w.weather = usual }()
 
 	// The first leader's last entries reach only one follower. Its successor loses its followers at once.
@@ -106,4 +106,20 @@ func (w *world) stageStaleRead(n *node) {
 	w.milestone("the delayed replies to %v arrive", n)
 	close(n.replyGate)
 	n.replyGate = nil
+}
+
+// holdVote keeps a vote back until just before its candidate hears of a newer term. If the candidate pauses between
+// winning and leading, it then leads a term that it has not won.
+func (w *world) holdVote(c *call) {
+	if w.weather.holdsVotes && c.reply.VoteGranted {
+		w.waitFor(c.from.nextRival, callTimeout)
+	}
+}
+
+// releaseVotes runs before a request arrives. It lets the votes that holdVote has kept arrive first.
+func (w *world) releaseVotes(c *call) {
+	if w.weather.holdsVotes && c.Term > c.to.saved.CurrentTerm {
+		announce(&c.to.nextRival)
+		w.sleep(ms)
+	}
 }

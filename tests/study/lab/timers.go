@@ -16,10 +16,10 @@ const (
 
 // electionTimer is what the lab can know about a server's timer.
 type electionTimer struct {
-	mayResetAt  time.Duration
-	mustResetAt time.Duration
-	reason      string // for the reset at mustResetAt
-	timeouts    []time.Duration
+	mayResetAt  time.Duration   // the last time at which a reset was allowed, so an election must follow in time
+	mustResetAt time.Duration   // the last time at which a reset was required, so no election may follow at once
+	reason      string          // for the reset at mustResetAt
+	timeouts    []time.Duration // the timeouts whose start is known exactly
 }
 
 func (t *electionTimer) mayReset(now time.Duration) { t.mayResetAt = now }

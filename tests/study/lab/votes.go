@@ -17,9 +17,9 @@ func (w *world) checkSavedVote(n *node, old State) {
 	if term > old.CurrentTerm {
 		n.termBegan = w.now()
 		w.recordRole(n, "follower")
-		if old.VotedFor == n.ID { // A leader or a candidate may restart its timer when it steps down.
-			n.process.timer.mayReset(w.now())
-		}
+	}
+	if old.VotedFor == n.ID && vote != n.ID { // A leader or a candidate may restart its timer when it steps down.
+		n.process.timer.mayReset(w.now())
 	}
 	if term == old.CurrentTerm && vote == old.VotedFor {
 		return
@@ -122,7 +122,7 @@ func (w *world) onVoteGranted(c *call, before State) {
 	own := t.votedWith[n].last()
 	mayHaveGrown := t.leader != nil && own != before.Log.last() // One save may have the vote, and then the winner's entries.
 	if vote == c.CandidateID && !mayHaveGrown && !c.isUpToDate(own) {
-		w.fail(n, "Election restriction (§5.4.1)", "%v votes for %v, whose log ends with %d@%d. Its own log ends with %v, and is more up-to-date. "+
+		w.failOn(own, n, "Election restriction (§5.4.1)", "%v votes for %v, whose log ends with %d@%d. Its own log ends with %v, and is more up-to-date. "+
 			"Does it compare the last terms first, and with no Unlock between the comparison and the vote?",
 			n, c.from, c.LastLogIndex, c.LastLogTerm, own)
 	}

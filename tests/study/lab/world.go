@@ -48,7 +48,8 @@ type world struct {
 	calls        int
 	commands     int
 	events       []event
-	stop         func() // ends the run, which has then passed
+	guilty       entryID // the entry that the failure is about, if any
+	stop         func()  // ends the run, which has then passed
 
 	// The rules know the following, although no single server does.
 	terms       map[int]*termRecord
@@ -65,9 +66,11 @@ type world struct {
 type weather struct {
 	delay, clientPause, joinDelay time.Duration
 	lost, late, held, duplicated  float64 // the shares of messages
+	shortened                     float64 // the share of conflicting requests that a shorter request overtakes
 	harassed                      float64 // the share of new leaders and new members
 	crashAfterVote                float64
-	padding                       int // Longer values cause more snapshots.
+	holdsVotes                    bool // see holdVote
+	padding                       int  // Longer values cause more snapshots.
 }
 
 // node is a machine, which outlives its processes.
@@ -80,6 +83,7 @@ type node struct {
 	savedAt             time.Duration
 	termBegan           time.Duration // when the saved term last changed
 	contact             *node         // the node that --join names, or nil
+	isFrozen            bool          // No call to the node fails early.
 	dropsJoinFlag       bool          // The node restarts without --join.
 	confirmed           entryID       // the highest index that it has confirmed to a leader, with that leader's term
 	firstState          State
@@ -91,8 +95,9 @@ type node struct {
 	roles, cuts []period
 	// While replyGate is set, the replies to this node wait until that channel is closed.
 	replyGate chan struct{}
-	// These channels are closed when the node next starts an election, and when it next wins one.
-	nextElection, nextVictory chan struct{}
+	// These channels are closed when the node next starts an election, when it next wins one, and just before it next
+	// gets a request of a newer term.
+	nextElection, nextVictory, nextRival chan struct{}
 }
 
 func newWorld(subject program, job Job, story func(*Cluster)) *world {
@@ -159,6 +164,12 @@ func (w *world) drawWeather() {
 		harassed:       pick(random, 0, 0.4, 0.8),
 		crashAfterVote: pick(random, 0, 0, 0.3),
 	}
+	if w.Part >= logPart && w.weather.duplicated > 0 {
+		w.weather.shortened = 0.5
+	}
+	if w.Part == electionsPart {
+		w.weather.holdsVotes = chance(random, w.pausedShare)
+	}
 	if w.Part == snapshotsPart {
 		w.weather.padding = pick(random, 0, 200, 1000)
 	}
@@ -201,6 +212,7 @@ func (w *world) addNode() *node {
 		files:        map[string]*file{},
 		nextElection: make(chan struct{}),
 		nextVictory:  make(chan struct{}),
+		nextRival:    make(chan struct{}),
 	}
 	w.nodes = append(w.nodes, n)
 	return n
@@ -267,6 +279,7 @@ func (w *world) after(delay time.Duration, f func()) {
 		time.Sleep(delay)
 		w.mu.Lock()
 		defer w.mu.Unlock()
+		defer w.reportPanic(nil)
 		f()
 	}()
 }
@@ -289,7 +302,7 @@ func pick[T any](random *rand.Rand, choices ...T) T { return choices[random.IntN
 
 func chance(random *rand.Rand, probability float64) bool { return random.Float64() < probability }
 
-// upTo returns a duration above 0.
+// upTo returns a duration above 0, even if the limit is 0.
 func upTo(random *rand.Rand, limit time.Duration) time.Duration {
-	return 1 + time.Duration(random.Int64N(int64(limit)))
+	return 1 + time.Duration(random.Int64N(max(1, int64(limit))))
 }
