@@ -122,10 +122,9 @@ func compare[T ~uint64 | ~int](leftName string, left T, rightName string, right 
 	return fmt.Sprintf("%s %d %s %s %d", leftName, left, relation, rightName, right)
 }
 
-// compareTerm writes whether a named term equals the term of entry i, as in "prevLogTerm 3 ≠ log[2].term 2".
-func compareTerm(name string, term raft.Term, n sim.ServerState, i raft.Index) string {
-	own := termAt(n.Log, i)
-	return fmt.Sprintf("%s %d %s log[%d].term %d", name, term, choose(term == own, "=", "≠"), i, own)
+// compareTerm writes whether a named term equals that of an entry, as in "prevLogTerm 3 ≠ log[2].term 2".
+func compareTerm(name string, term raft.Term, adjective string, e EntryRef) string {
+	return fmt.Sprintf("%s %d %s %slog[%d].term %d", name, term, choose(term == e.Term, "=", "≠"), adjective, e.Index, e.Term)
 }
 
 func entryOf(n sim.ServerState, i raft.Index) EntryRef { return EntryRef{n.Name, i, termAt(n.Log, i)} }
@@ -190,7 +189,7 @@ func isConsistent(a raft.AppendEntriesArgs, cause arrival) condition {
 		c.failure = fmt.Sprintf("the new entries follow entry %d, and its log ends at %d", a.PrevLogIndex, last)
 	default:
 		c.holds = a.PrevLogTerm == own.Term
-		c.found = compareTerm("prevLogTerm", a.PrevLogTerm, cause.before, a.PrevLogIndex)
+		c.found = compareTerm("prevLogTerm", a.PrevLogTerm, "", own)
 		c.failure = fmt.Sprintf("the new entries follow %d@%d, and its own log has %d@%d", a.PrevLogIndex, a.PrevLogTerm, own.Index, own.Term)
 	}
 	return c
@@ -206,7 +205,7 @@ func conflicts(a raft.AppendEntriesArgs, cause arrival, i raft.Index) condition 
 	}
 	return condition{
 		holds:   a.Entries[k].Term != own.Term,
-		found:   compareTerm("the new entry’s term", a.Entries[k].Term, cause.before, i),
+		found:   compareTerm("the new entry’s term", a.Entries[k].Term, "old ", own),
 		failure: fmt.Sprintf("the leader’s log has the same entry %d@%d", i, own.Term),
 		entries: []EntryRef{{cause.message.Peer.Name, i, a.Entries[k].Term}, own},
 	}
@@ -215,7 +214,7 @@ func conflicts(a raft.AppendEntriesArgs, cause arrival, i raft.Index) condition 
 // decideToWait explains why a follower's reply does not commit entry i. It returns nil if nothing is in the way, or
 // if faulty code has sent the entry with another term than the leader's log has.
 func decideToWait(leader sim.ServerState, i raft.Index, sentTerm raft.Term) *Decision {
-	d := refuse(topicCommits, fmt.Sprintf("does not commit entry %d", i), mayCommit(leader, i, knownCopies(leader, i))...)
+	d := refuse(topicCommits, fmt.Sprintf("does not commit entry %d", i), isOnMajority(leader, knownCopies(leader, i)), isOfOwnTerm(leader, i))
 	if i <= leader.Commit || d.IsFault || sentTerm != termAt(leader.Log, i) {
 		return nil
 	}
@@ -230,21 +229,27 @@ func (w *witness) decideToCommit(leader sim.ServerState, i raft.Index) *Decision
 		isStored[n.Name] = int(i) <= len(n.Disk.Log) && n.Disk.Log[i-1] == termAt(leader.Log, i)
 	}
 	copies := slices.DeleteFunc(knownCopies(leader, i), func(e EntryRef) bool { return !isStored[e.Server] })
-	return agree(topicCommits, fmt.Sprintf("commits entry %d", i), mayCommit(leader, i, copies)...)
+	return agree(topicCommits, fmt.Sprintf("commits entry %d", i), isOnMajority(leader, copies), isOfOwnTerm(leader, i))
 }
 
-// mayCommit is the commit rule: a majority has entry i, and the entry is of the leader's term (§5.4.2).
-func mayCommit(leader sim.ServerState, i raft.Index, copies []EntryRef) []condition {
-	term := termAt(leader.Log, i)
-	return []condition{{
-		holds:   len(copies) >= majorityOf(leader),
-		found:   compare("known copies", len(copies), "majority", majorityOf(leader)),
+// isOnMajority is the first half of the commit rule.
+func isOnMajority(leader sim.ServerState, copies []EntryRef) condition {
+	isMajority := len(copies) >= majorityOf(leader)
+	return condition{
+		holds:   isMajority,
+		found:   fmt.Sprintf("known copies %d %s majority %d", len(copies), choose(isMajority, "≥", "<"), majorityOf(leader)),
 		failure: fmt.Sprintf("it is known to be on the disks of only %d of %d servers, which is no majority", len(copies), len(leader.Voters)),
 		entries: copies,
-	}, {
+	}
+}
+
+// isOfOwnTerm is the second half of the commit rule (§5.4.2).
+func isOfOwnTerm(leader sim.ServerState, i raft.Index) condition {
+	term := termAt(leader.Log, i)
+	return condition{
 		holds:   term == leader.Term,
-		found:   compareTerm("currentTerm", leader.Term, leader, i),
+		found:   compareTerm("currentTerm", leader.Term, "", entryOf(leader, i)),
 		failure: fmt.Sprintf("the entry is of term %d, not of the leader’s own term %d", term, leader.Term),
 		entries: []EntryRef{entryOf(leader, i)},
-	}}
+	}
 }

@@ -38,7 +38,7 @@ type Step struct {
 	Why       []Account         `json:"why,omitempty"` // what the servers are waiting for afterwards (see waiting.go)
 	Moves     []Move            `json:"moves"`         // the commands that the user can choose next
 	// Waves holds the moments within a "settle" command. A wave delivers the messages that were in flight when it
-	// began. The last wave is left out, because it ends in the state of the Step itself.
+	// began. The last wave is left out, because it ends in the state of the Step itself. So are all after the eighth.
 	Waves []Step `json:"waves,omitempty"`
 }
 

@@ -91,7 +91,7 @@ func whyUncommitted(leader sim.ServerState) (all []string) {
 		return nil
 	}
 	voters := len(leader.Voters)
-	isOld := func(i raft.Index) bool { return termAt(leader.Log, i) < leader.Term }
+	isOld := func(i raft.Index) bool { return !isOfOwnTerm(leader, i).holds }
 
 	// The leader waits for the first uncommitted entry of its own term. If it has none, next is its last entry.
 	next := leader.Commit + 1
@@ -102,11 +102,11 @@ func whyUncommitted(leader sim.ServerState) (all []string) {
 	// An entry of an earlier term that is already on a majority looks committed, as in the paper's Figure 8. The
 	// latest such entry gets a sentence of its own.
 	for i := next; i > leader.Commit; i-- {
-		count := len(knownCopies(leader, i))
-		if count >= leader.Quorum && isOld(i) {
+		copies := knownCopies(leader, i)
+		if isOnMajority(leader, copies).holds && isOld(i) {
 			const format = "entry %d is on %d of %d servers, but it is of term %d: " +
 				"a leader of term %d does not commit it by counting replicas"
-			all = append(all, fmt.Sprintf(format, i, count, voters, termAt(leader.Log, i), leader.Term))
+			all = append(all, fmt.Sprintf(format, i, len(copies), voters, termAt(leader.Log, i), leader.Term))
 			break
 		}
 	}
@@ -115,12 +115,12 @@ func whyUncommitted(leader sim.ServerState) (all []string) {
 		const format = "%s has no entry of its own term %d, so it may not commit entry %d"
 		return append(all, fmt.Sprintf(format, leader.Name, leader.Term, next))
 	}
-	count := len(knownCopies(leader, next))
-	progress := fmt.Sprintf("entry %d is on %d of %d servers, as far as %s knows", next, count, voters, leader.Name)
-	if count >= leader.Quorum {
+	copies := knownCopies(leader, next)
+	progress := fmt.Sprintf("entry %d is on %d of %d servers, as far as %s knows", next, len(copies), voters, leader.Name)
+	if isOnMajority(leader, copies).holds {
 		return append(all, fmt.Sprintf("%s, but %s has not committed it", progress, leader.Name))
 	}
-	return append(all, fmt.Sprintf("%s: committing it takes a quorum of %d", progress, leader.Quorum))
+	return append(all, fmt.Sprintf("%s: committing it takes a quorum of %d", progress, majorityOf(leader)))
 }
 
 // whyFollowersLag explains why followers do not know of a commit that the leader has made during a command.

@@ -12,7 +12,7 @@ import (
 
 // accountOfRefusal explains why n refuses a vote or a pre-vote. Without a Decision, the cause is not in Figure 2.
 func accountOfRefusal(e raft.Event, n sim.ServerState, d *Decision) Account {
-	refusal := "does not vote for " + string(e.Peer)
+	refusal := "refuses to vote for " + string(e.Peer)
 	switch {
 	case d == nil && e.Rule == raft.RulePreVoteRefused:
 		return Account{}

@@ -27,15 +27,15 @@ func TestFilmSaysWhyARequestIsRejected(t *testing.T) {
 	assertExplained(t, []whyCase{
 		{
 			"cluster 3; timeout n1 n2; deliver RequestVote n1->n2",
-			"n2 does not vote for n1: it has already voted for n2 in term 2",
+			"n2 refuses to vote for n1: it has already voted for n2 in term 2",
 		},
 		{
 			"cluster 2 term=3 n1=(1,2,2) n2=(1,3); timeout n1; settle",
-			"n2 does not vote for n1: its own last entry is of term 3, and n1's is of term 2",
+			"n2 refuses to vote for n1: its own last entry is of term 3, and n1's is of term 2",
 		},
 		{
 			"cluster 2 term=3 n1=(1,2) n2=(1,2,2); timeout n1; settle",
-			"n2 does not vote for n1: both last entries are of term 2, and its own log is longer",
+			"n2 refuses to vote for n1: both last entries are of term 2, and its own log is longer",
 		},
 		{
 			"cluster 2 term=3 n1=(1,2,2) n2=(1); timeout n1; settle",

@@ -241,7 +241,7 @@ func TestLessonsDrawWhatTheySay(t *testing.T) {
 	address := serveHere(t)
 	for _, c := range []struct{ lesson, server, shows string }{
 		{"06-entries-of-another-leader/7", "n2", `n2 rejects the request: prevLogTerm 3 ≠ log\[2\].term 2`},
-		{"08-figure-8/13", "n1", `n1 does not commit entry 2: known copies 3 = majority 3, but currentTerm 4 ≠ log\[2\].term 2`},
+		{"08-figure-8/13", "n1", `n1 does not commit entry 2: known copies 3 ≥ majority 3, but currentTerm 4 ≠ log\[2\].term 2`},
 		{"09-a-snapshot/7", "n1", `leader\s+1–3\s+snapshot\s+4\s+store\s+x=1`},
 		{"10-a-retry-and-a-stale-read/99", "n2", `store\s+x=2`},
 		{"11-one-change-at-a-time/99", "n4", "removed"},

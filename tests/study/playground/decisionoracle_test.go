@@ -46,7 +46,7 @@ var comparisons = []comparison{
 		return slices.Equal(entryIn(m.request.Text), []int{n[1], n[0]}) && mayHave(m.log, n[1], n[2]), n[0] == n[2]
 	}),
 	form(`the request has no entry (\d+)`, func(m moment, n []int) (bool, bool) { return n[0] == m.Index && m.newTerm(n[0]) == 0, false }),
-	form(`the new entry’s term (\d+) . log\[(\d+)\]\.term (\d+)`, func(m moment, n []int) (bool, bool) {
+	form(`the new entry’s term (\d+) . old log\[(\d+)\]\.term (\d+)`, func(m moment, n []int) (bool, bool) {
 		return n[1] == m.Index && n[0] == m.newTerm(n[1]) && mayHave(m.log, n[1], n[2]), n[0] != n[2]
 	}),
 	form(`known copies (\d+) . majority (\d+)`, func(m moment, n []int) (bool, bool) {
@@ -79,7 +79,8 @@ var actions = map[raft.Rule]action{
 
 var (
 	linePattern     = regexp.MustCompile(`^(\D+?)(\d*)(?: on)?(:|, although) (.*)$`)
-	relationPattern = regexp.MustCompile(`(\d+) ([<=>≠]) \D*(?:\[\d+\]\.term )?(\d+)$`)
+	twoEntries      = regexp.MustCompile(`LogTerm|last index|new entry`)
+	relationPattern = regexp.MustCompile(`(\d+) ([<=>≠≥]) \D*(?:\[\d+\]\.term )?(\d+)$`)
 )
 
 // isDecisionTrue reports whether the moment bears out its decision: the action, each value, the verdict and the outlines.
@@ -105,14 +106,17 @@ func (m moment) isDecisionTrue() bool {
 	isFault := areAllSatisfied != action.agrees
 	hidesFault := action.agrees && !isFault && m.breaksRule()
 	saysFault := parts[3] == ", although"
-	return m.Decision.IsFault == isFault && saysFault == isFault && !hidesFault && !slices.ContainsFunc(m.Decision.Entries, m.isWrongOutline)
+	isVerdictTrue := m.Decision.IsFault == isFault && saysFault == isFault && !hidesFault
+	isOutdated := m.Rule == string(raft.RuleMatch) && m.Index <= m.commitIndex
+	lacksOutline := twoEntries.MatchString(m.Decision.Line) && len(m.Decision.Entries) != 2
+	return isVerdictTrue && !isOutdated && !lacksOutline && !slices.ContainsFunc(m.Decision.Entries, m.isWrongOutline)
 }
 
 // judgeComparison also checks the sign between the two values. A text of an unknown form is not true.
 func (m moment) judgeComparison(text string) (isTrue, isSatisfied bool) {
 	if match := relationPattern.FindStringSubmatch(text); match != nil {
 		n := numbers(match[1:])
-		signs := map[string]bool{"<": n[0] < n[2], "=": n[0] == n[2], ">": n[0] > n[2], "≠": n[0] != n[2]}
+		signs := map[string]bool{"<": n[0] < n[2], "=": n[0] == n[2], ">": n[0] > n[2], "≠": n[0] != n[2], "≥": n[0] >= n[2]}
 		if !signs[match[2]] {
 			return false, false
 		}

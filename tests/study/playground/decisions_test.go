@@ -56,6 +56,12 @@ func TestEqualDecisionsShareALine(t *testing.T) {
 	assert.Empty(t, v.Text("[data-server=n3] .decision"))
 }
 
+func TestRefusalIsDrawnIfItIsTheResultOfWaves(t *testing.T) {
+	v := visit(t, serveHere(t)+"#free/2/cluster+2+term=3+n1=(1,2)+n2=(1,3)/timeout+n1/settle")
+
+	assert.Contains(t, v.Text("[data-server=n2] .decision"), "n2 refuses its vote to n1")
+}
+
 func TestScreenReaderFindsTheCommittedEntries(t *testing.T) {
 	v := visit(t, serveHere(t)+"#lessons/03/7") // Only n1 knows that entry 3 is committed.
 
@@ -99,6 +105,17 @@ func TestNextSkipsToTheResultOfWaves(t *testing.T) {
 
 	assert.False(t, v.sees(".in-waves"))
 	assert.Contains(t, v.Text("[data-server=n1]"), "leader")
+}
+
+func TestColumnOfAWaveLeadsToTheResultOfItsStep(t *testing.T) {
+	v := visit(t, serveHere(t)+beforeWaves+"/crash+n1")
+	v.click("[data-pane=past]")
+
+	v.Click("#on")
+	v.Await(`document.querySelector('.in-waves [data-go="3"]')?.dispatchEvent(new MouseEvent('click', { bubbles: true }))`)
+	v.await()
+
+	assert.Equal(t, "2 / 3", v.Text("#count"))
 }
 
 func TestReducedMotionCutsToTheResultOfWaves(t *testing.T) {

@@ -25,6 +25,7 @@ type moment struct {
 	request       play.Event     // the message that the server received last
 	termAtRequest int            // its currentTerm when the request arrived
 	matchIndex    map[string]int // what its followers have acknowledged, if it leads
+	commitIndex   int            // its commitIndex just before, if it leads
 	previousRule  string
 	isLeader      bool                // whether the server was the leader just before
 	log           []int               // the terms of its log when the request arrived; see unknown
@@ -74,7 +75,7 @@ var claims = []claim{
 	}},
 	{raft.RuleVoteGranted, `votes for .* request is of term (\d+)`, func(m moment, n []int) bool { return m.request.Term == n[0] && n[0] < m.Term }},
 
-	{raft.RuleVoteRefused, `does not vote for .*: it has already voted for n(\d+) in term (\d+)`, func(m moment, n []int) bool {
+	{raft.RuleVoteRefused, `refuses to vote for .*: it has already voted for n(\d+) in term (\d+)`, func(m moment, n []int) bool {
 		return m.hasVoted(m.name, nameOf(n[0]), n[1])
 	}},
 	{raft.RuleVoteRefused, `votedFor is still n(\d+), .* in term (\d+)`, func(m moment, n []int) bool {
@@ -240,6 +241,7 @@ func (h *history) moments(before, step play.Step) (all []moment) {
 		m.request = h.requests[k+1]
 		m.isLeader = m.before.Role == "leader"
 		m.Term = int(m.before.Term)
+		m.commitIndex = int(m.before.Commit)
 		m.matchIndex = map[string]int{}
 		for _, peer := range m.before.Peers {
 			m.matchIndex[string(peer.Name)] = int(peer.Match)
@@ -267,6 +269,9 @@ func (h *history) moments(before, step play.Step) (all []moment) {
 			h.noteVote(*m)
 			logs[e.At] = logAfter(e, logs[e.At])
 			m.previousRule = e.Rule
+			if e.Rule == string(raft.RuleCommit) {
+				m.commitIndex = e.Index
+			}
 			m.isLeader = e.State == "leader" && !strings.Contains(e.Text, "steps down")
 		}
 	}

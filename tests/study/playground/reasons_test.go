@@ -34,8 +34,8 @@ var allFlag = flag.Bool("all", false, "also narrate random schedules, and the co
 func (v visitor) narrate(film json.RawMessage) (sentences [][]string) {
 	v.t.Helper()
 	v.Read(fmt.Sprintf(`(async ({ steps }) => {
-		const { decisions } = await import('./running.js')
-		return steps.map((step, k) => (k ? [...new Set([...decisions(step, steps[k - 1]), ...step.why?.map((why) => why.text) ?? []])] : []))
+		const { sentencesOf } = await import('./running.js')
+		return steps.map((step, k) => (k ? [...new Set([...sentencesOf(step, steps[k - 1]), ...step.why?.map((why) => why.text) ?? []])] : []))
 	})(%s)`, film), &sentences)
 	return sentences
 }
@@ -275,10 +275,10 @@ func TestWrongSolutionsGetNoFalseReason(t *testing.T) {
 			"isUpToDate wrong compares-with-commit-index", "cluster 3 n1=(1,2) n2=(1,2,2); timeout n1; settle",
 			"n2 votes for n1, although both last entries are of term 2, and its own log is longer",
 		},
-		{"isUpToDate wrong empty", "cluster 3; timeout n1; settle", "n3 does not vote for n1, although"},
+		{"isUpToDate wrong empty", "cluster 3; timeout n1; settle", "n3 refuses to vote for n1, although"},
 		{
 			"observeTerm wrong the-vote-of-the-old-term-stays", "cluster 3; timeout n1; settle; timeout n2; settle",
-			"n3 does not vote for n2: its votedFor is still n1, although it has cast no such vote in term 3",
+			"n3 refuses to vote for n2: its votedFor is still n1, although it has cast no such vote in term 3",
 		},
 		{"store wrong empty", "cluster 3; timeout n1; settle", "rejects the request, although"},
 		{"advanceCommitIndex wrong empty", "cluster 3; timeout n1; settle", "on 3 of 3 servers, as far as n1 knows, but n1 has not committed it"},

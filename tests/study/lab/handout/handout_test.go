@@ -52,7 +52,7 @@ func TestHandoutPassesWithMinisFiles(t *testing.T) {
 	output, err := runGo(dir, "test", "-seeds", "2")
 
 	assert.NoError(t, err, output)
-	assert.Contains(t, output, "Part 4 (snapshots and joining): 5 of 5 steps pass")
+	assert.Contains(t, output, "Part 4 (snapshots and joining): 6 of 6 steps pass")
 	assert.Contains(t, output, "Part 4 (snapshots and joining): 2 of 2 seeds pass")
 }
 

@@ -2,12 +2,12 @@
 // This file picks the decisions that the Logs pane shows, and draws their lines. The Go code has made the
 // comparisons (see tests/sim/play/decisions.go).
 import { el } from './dom.js'
-import { isShown, isUp, narratedStep, play, stepBefore } from './play.js'
+import { isShown, narratedStep, play, stepBefore } from './play.js'
 
 /** @typedef {{ server: string, index: number, term: number }} EntryRef */
 /** @typedef {{ topic: string, line: string, entries: EntryRef[], fault?: boolean }} Decision */
 /** @typedef {Decision & { server: string }} ShownDecision */
-/** @typedef {{ at: number, term: number, decision?: Decision }} RuleEvent */
+/** @typedef {{ k: string, at: number, term: number, decision?: Decision }} RuleEvent */
 
 /**
  * rank says which of a server's decisions matters most: a broken rule, and then a truncation.
@@ -28,16 +28,17 @@ export function shownDecisions() {
   const chosen = new Map()
   for (const event of [narrated, ...quiet].flatMap((step) => step.events)) {
     const { at, term, decision } = event
-    if (!decision) continue
     const server = play.film.steps[play.at].servers[at - 1]
+    if (event.k === 'crashed') chosen.delete(server.name)
+    if (!decision) continue
     const rival = chosen.get(server.name)
-    const isCurrent = isUp(server) && server.term === term
     const isPreferred = rival ? rank(decision) >= rank(rival) : narrated.events.includes(event)
-    if (decision.fault || (isCurrent && isPreferred)) chosen.set(server.name, { ...decision, server: server.name })
+    if (decision.fault || (server.term === term && isPreferred)) chosen.set(server.name, { ...decision, server: server.name })
   }
-  // After many waves, the votes and the consistency checks are long past.
-  const isOver = (/** @type {Decision} */ d) => narrated.waves && rank(d) === 0 && d.topic !== 'commits'
-  return [...chosen.values()].filter((d) => isShown(d.topic) && !isOver(d)).sort((a, b) => a.server.localeCompare(b.server))
+  const all = [...chosen.values()].filter((d) => isShown(d.topic)).sort((a, b) => a.server.localeCompare(b.server))
+  // If waves have led to a commit, a truncation or a broken rule, the votes and checks before it are long past.
+  const results = all.filter((d) => rank(d) > 0 || d.topic === 'commits')
+  return narrated.waves && results.length > 0 ? results : all
 }
 
 /**

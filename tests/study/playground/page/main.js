@@ -38,7 +38,7 @@ let queue = Promise.resolve()
 // server, so without the queue a quick second click would start from an outdated state. After an
 // idle tick, the panes stay as they are, and drawFrame moves the picture.
 //
-// An action applies to the result of a step, so it first ends the step's waves. Its argument says whether it has.
+// An action applies to the result of a step, so it first ends the step's waves. It gets those waves, or null.
 //
 // document.body has the attribute data-ready while the queue is empty. The browser tests wait for that
 // attribute.
@@ -46,9 +46,9 @@ function enqueue(action) {
   delete document.body.dataset.ready
   const redraw = (outcome) => (outcome === 'idle' ? drawFrame() : draw())
   const act = () => {
-    const hadWaves = Boolean(play.waves)
+    const { waves } = play
     endWaves()
-    return action(hadWaves)
+    return action(waves)
   }
   const drawn = queue.then(act).catch(showError).then(redraw).catch(console.error)
   queue = drawn
@@ -214,8 +214,8 @@ function recordProgress() {
 
 // pressNext shows the next step. After the last step, it lets time pass, opens the next scenario or
 // executes the suggested command. During waves, it only skips to their result.
-async function pressNext(hadWaves) {
-  if (hadWaves) return
+async function pressNext(waves) {
+  if (waves) return
   if (play.at < lastStep()) {
     forward()
   } else if (play.mode !== 'manual') {
@@ -256,9 +256,9 @@ async function copyLink() {
 
 // pauseFor enqueues an action that needs the servers to stand still.
 function pauseFor(action) {
-  return enqueue((hadWaves) => {
+  return enqueue((waves) => {
     pause()
-    return action(hadWaves)
+    return action(waves)
   })
 }
 
@@ -291,14 +291,17 @@ async function replaceLogs(text) {
 // navigation maps the values of data-go to functions. Any other value is the number of a step.
 const navigation = { first: rewind, back, on: pressNext }
 
-const navigate = (where, hadWaves) => (navigation[where] ? navigation[where](hadWaves) : goTo(Number(where)))
+function navigate(where, waves) {
+  if (navigation[where]) return navigation[where](waves)
+  goTo(Math.min(Number(where), waves?.at ?? Infinity)) // Each wave has counted as a step of its own.
+}
 
 // actions maps a button's data attribute to its handler, which receives the attribute's value. For
 // example, a click on <button data-cmd="timeout n1"> calls actions.cmd('timeout n1').
 const actions = {
   cmd: (command) => enqueue(() => pressCommand(command)),
   toggle: () => enqueue(toggleClock),
-  go: (where) => pauseFor((hadWaves) => navigate(where, hadWaves)),
+  go: (where) => pauseFor((waves) => navigate(where, waves)),
   answer: (k) => enqueue(() => chooseAnswer(k)),
   event: (k) => drawCodePane(k),
   predict: (choice) => enqueue(() => predict(choice)),
@@ -375,7 +378,7 @@ addEventListener('keydown', (event) => {
 })
 
 addEventListener('hashchange', () => enqueue(route))
-addEventListener('resize', draw)
+addEventListener('resize', () => play.waves || draw())
 $('speed').addEventListener('input', drawControls)
 $('search').addEventListener('input', drawQuestions)
 // The answers wait for a pause in the typing, because half a line is often a mistake.

@@ -45,6 +45,6 @@ export function drawClusterMoves(nextCommand) {
   fill('common',
     offered.map((move) => button(`${move.label} at n${move.at}`, move.cmd)),
     play.mode === 'manual' && [button('deliver all', common('deliver')), button('until idle', common('settle'))],
-    common('cut') ? button('partition', common('cut')) : button('reconnect', common('reconnect')),
+    common('reconnect') ? button('reconnect', common('reconnect')) : button('partition', common('cut')),
     play.source && movesSwitch())
 }

@@ -18,9 +18,9 @@ function describeOutcome({ request, server, outcome, detail }) {
   return `${news}: the client cannot tell whether another server has a copy that may still commit. Lesson 10 shows how to retry safely`
 }
 
-// decisions returns the sentences that sum up a step. It adds no reason to an event, because a core may have broken
+// sentencesOf returns the sentences that sum up a step. It adds no reason to an event, because a core may have broken
 // the event's rule. The reasons come from tests/sim/play/accounts.go, which checks them.
-export function decisions(step, before) {
+export function sentencesOf(step, before) {
   // Without a clock, there is time to read how a log is repaired, too.
   const isRepair = (e) => play.mode === 'manual' && step.cmd.startsWith('deliver') && ['Leaders 3 failure', 'AppendEntries 4'].includes(e.rule)
   const isDecision = (e) => isRepair(e) || e.account || importance(e) > 4
@@ -38,7 +38,7 @@ function commentary({ film: { steps }, at }) {
   const lines = []
   for (let k = at; k > 0 && lines.length < enoughLines; k--) {
     const line = (text) => el('li', {}, el('time', {}, timeOf(steps[k])), el('span', {}, sentence(text)))
-    lines.push(...decisions(steps[k], steps[k - 1]).reverse().map(line))
+    lines.push(...sentencesOf(steps[k], steps[k - 1]).reverse().map(line))
   }
   return el('ol', { id: 'commentary' }, lines)
 }

@@ -141,7 +141,7 @@ function band(server, k, { before, servers, folded, slots, topics, decisions, le
   const isNew = was && (was.term !== term || was.role !== role)
   const symbol = roleName(server) === standing ? '⊘' : symbols[role]
   const progress = leader?.peers?.find((peer) => peer.name === name)
-  const marks = progress && `${leader.name} has nextIndex ${progress.next}, matchIndex ${progress.match}`
+  const marks = progress && `nextIndex ${progress.next}, matchIndex ${progress.match}`
   const positions = [...Array(slots).keys()].slice(Math.max(folded, snapshot))
   const entries = [prefixCell(server, folded, decisions), positions.map((i) => slot(server, was, i, { servers, decisions, progress }))]
   const remark = remarks(server, servers, topics)

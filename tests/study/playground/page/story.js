@@ -5,7 +5,7 @@ import { originOf } from './guide.js'
 import { messageInspector } from './inspector.js'
 import { movesSwitch } from './moves.js'
 import { isRecording, isRuleChanged, isShown, isViolated, isWatching, lastStep, narratedStep, play, stepBefore, violatingStep } from './play.js'
-import { decisions, runningNarration } from './running.js'
+import { runningNarration, sentencesOf } from './running.js'
 import { inWords, isLasting, rich, sentence } from './words.js'
 
 const paragraph = (classes, ...text) => el('p', { class: classes }, ...text)
@@ -96,7 +96,7 @@ function summary(step) {
   const { clients, why = [] } = play.film.steps[play.at]
   // One explanation is enough. An explanation that tells of a broken rule matters most.
   const explanation = step.why?.find((account) => account.fault) ?? why[0]
-  const lines = new Set([...decisions({ ...step, events, clients }, stepBefore()), explanation?.text].filter(Boolean))
+  const lines = new Set([...sentencesOf({ ...step, events, clients }, stepBefore()), explanation?.text].filter(Boolean))
   return paragraph('reason', [...lines].map((line) => [sentence(line), ' ']))
 }
 
