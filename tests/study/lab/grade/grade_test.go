@@ -166,6 +166,23 @@ func TestCommandOfTheTeachersPageGradesAClass(t *testing.T) {
 	assert.FileExists(t, filepath.Join(class, "001.json"))
 }
 
+func TestAutograderKeepsAnOldBuildCache(t *testing.T) {
+	cache := t.TempDir()
+	t.Setenv("GOCACHE", cache)
+	writeFile(t, cache, "00/compiled-d", "")
+	compiled := filepath.Join(cache, "00/compiled-d")
+	require.NoError(t, os.Chtimes(compiled, time.Time{}, time.Now().AddDate(0, 0, -6)))
+	script, err := os.ReadFile("run_autograder")
+	require.NoError(t, err)
+	// Any build trims the cache, so the quickest build replaces the grading.
+	local := strings.NewReplacer("HOME=/root", "", "/autograder/source/dbdb", ".", "go run", "go build unsafe #")
+
+	output, err := exec.Command("bash", "-c", local.Replace(string(script))).CombinedOutput()
+
+	require.NoError(t, err, string(output))
+	assert.FileExists(t, compiled)
+}
+
 func TestResultsHaveGradescopesNames(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "results.json")
 	r := &results{ExecutionTime: 7, Tests: []test{{Name: "steps", Number: "2.1", Score: 10.0 / 7, MaxScore: 10}}}
