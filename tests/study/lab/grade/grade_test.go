@@ -102,6 +102,8 @@ func TestOnlyTheStudentsOwnFilesCount(t *testing.T) {
 
 	assert.EqualValues(t, maxPoints, r.Score, r.Output)
 	assert.Contains(t, r.Output, "store.go is a given file")
+	assert.Contains(t, r.Output, "go.mod is a given file, so the changes to it are ignored.\nOnly the standard library")
+	assert.Contains(t, r.Output, "The graded folder is "+folder+".\n")
 }
 
 func TestResultsNameTheGradedOneOfSeveralFolders(t *testing.T) {
@@ -122,7 +124,8 @@ func TestResultsSayThatTheTimeLimitWasReached(t *testing.T) {
 	r, err := grade(ctx, newStudent(t, ownFiles...), quickPlan)
 
 	require.NoError(t, err)
-	assert.Equal(t, limitNote, r.Output)
+	assert.Contains(t, r.Output, limitNote)
+	assert.NotContains(t, r.Output, "does not compile")
 }
 
 func TestWorkerThatEndsWithoutAResultHasNotPassed(t *testing.T) {

@@ -18,7 +18,7 @@ var ownFiles = []string{"raft.go", "disk.go", "snapshot.go", "members.go"}
 // submission is a fresh handout with a student's files.
 type submission struct {
 	dir string
-	// notes tell the student and the teacher what was not graded.
+	// notes tell the student and the teacher what was graded, and what was not.
 	notes string
 }
 
@@ -31,11 +31,12 @@ func newSubmission(folder string) (*submission, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &submission{dir: dir}
+	top := filepath.Join(folder, tops[0])
+	s := &submission{dir: dir, notes: fmt.Sprintf("The graded folder is %s.\n", top)}
 	if len(tops) > 1 {
-		s.notes = fmt.Sprintf("Several folders have a raft.go. Only %s is graded.\n", tops[0])
+		s.notes += fmt.Sprintf("Several folders have a raft.go. Only %s is graded.\n", tops[0])
 	}
-	err = s.fill(filepath.Join(folder, tops[0]))
+	err = s.fill(top)
 	if err != nil {
 		_ = os.RemoveAll(dir)
 		return nil, err
@@ -79,7 +80,8 @@ func (s *submission) fill(top string) error {
 			return fs.SkipDir
 		}
 		isCode := entry.Type().IsRegular() && strings.HasSuffix(name, ".go") && !strings.HasSuffix(name, "_test.go")
-		if !isCode || isHidden {
+		isModule := entry.Type().IsRegular() && name == "go.mod"
+		if isHidden || !(isCode || isModule) {
 			return nil
 		}
 		missing = slices.DeleteFunc(missing, func(own string) bool { return own == name })
@@ -102,6 +104,9 @@ func (s *submission) take(files fs.FS, name string) error {
 	if isGiven {
 		if !slices.Equal(strings.Fields(string(given)), strings.Fields(string(text))) {
 			s.notes += fmt.Sprintf("%s is a given file, so the changes to it are ignored.\n", name)
+			if name == "go.mod" {
+				s.notes += "Only the standard library is allowed.\n"
+			}
 		}
 		return nil
 	}
