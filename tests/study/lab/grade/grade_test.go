@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,9 +13,11 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"dbdb/tests/study/lab"
 )
 
-var quickPlan = plan{seeds: 2, raceSeeds: 2}
+var quickPlan = plan{parts: []lab.Part{1, 2, 3, 4}, from: 1, seeds: 2, hasJoining: true}
 
 // newStudent returns a folder with some files of mini. The race detector is off, because it compiles for a minute.
 func newStudent(t *testing.T, names ...string) string {
@@ -61,7 +64,7 @@ func scores(r *results) (all []float64) {
 func TestCorrectSubmissionScoresAllAndLearnsThatRacesAreUnchecked(t *testing.T) {
 	r := gradeQuickly(t, newStudent(t, ownFiles...))
 
-	assert.EqualValues(t, maxPoints, r.Score)
+	assert.EqualValues(t, 100, r.Score)
 	assert.Contains(t, r.Output, "Not checked: data races")
 }
 
@@ -83,11 +86,38 @@ func TestSubmissionThatDoesNotCompileGetsTheCompilersMessage(t *testing.T) {
 }
 
 func TestUnwrittenPartsScoreNothingAndNameTheirCommand(t *testing.T) {
-	r := gradeQuickly(t, newStudent(t, "raft.go", "snapshot.go", "members.go"))
+	p := quickPlan
+	p.from = 1001
+	p.hasJoining = false
 
+	r, err := grade(t.Context(), newStudent(t, "raft.go", "snapshot.go", "members.go"), p)
+
+	require.NoError(t, err)
 	assert.Equal(t, []float64{10, 15, 10, 15, 0, 0, 0, 0}, scores(r))
 	assert.Contains(t, r.Tests[5].Output, "Broken rule: A server must not crash")
-	assert.Contains(t, r.Tests[5].Output, "To repeat it: go test -part 3 -seed 1\n")
+	assert.Contains(t, r.Tests[5].Output, "To repeat it: go test -part 3 -seed 1001\n")
+	assert.Contains(t, r.Tests[7].Output, "To repeat it: go test -part 4 -seed 1001 -joining=false\n")
+}
+
+func TestTeacherChoosesPartsAndSeedsAndLeavesOutJoining(t *testing.T) {
+	folder := newStudent(t, ownFiles...)
+	replaceIn(t, folder, "members.go", "*struct{}) error {", `*struct{}) error { panic("AddServer is not written")`)
+	path := filepath.Join(folder, "results.json")
+
+	output, err := exec.Command("go", "run", "./tests/study/lab/grade", "-o", path,
+		"-parts=4", "-from=1001", "-seeds=5", "-joining=false", folder).CombinedOutput()
+
+	require.NoError(t, err, string(output))
+	assert.Contains(t, string(output), "25 of 25 points\nFull marks are 25 points. The seeds are 1001 to 1005.\nJoining is not")
+}
+
+func TestBadPartsAndSeedsAreRejected(t *testing.T) {
+	for _, list := range []string{"", "0", "5", "1,1", "1-3"} {
+		assert.Error(t, new(plan).setParts(list), list)
+	}
+	for _, p := range []plan{{from: 0, seeds: 1}, {from: 1, seeds: 0}, {from: math.MaxInt, seeds: 2}} {
+		assert.Error(t, p.checkSeeds(), p)
+	}
 }
 
 func TestOnlyTheStudentsOwnFilesCount(t *testing.T) {
@@ -100,7 +130,7 @@ func TestOnlyTheStudentsOwnFilesCount(t *testing.T) {
 
 	r := gradeQuickly(t, filepath.Dir(folder)) // The files are one folder down.
 
-	assert.EqualValues(t, maxPoints, r.Score, r.Output)
+	assert.EqualValues(t, 100, r.Score, r.Output)
 	assert.Contains(t, r.Output, "store.go is a given file")
 	assert.Contains(t, r.Output, "go.mod is a given file, so the changes to it are ignored.\nOnly the standard library")
 	assert.Contains(t, r.Output, "The graded folder is "+folder+".\n")
@@ -134,7 +164,7 @@ func TestWorkerThatEndsWithoutAResultHasNotPassed(t *testing.T) {
 
 	r := gradeQuickly(t, folder)
 
-	assert.Equal(t, make([]float64, 2*parts), scores(r))
+	assert.Equal(t, make([]float64, 2*lastPart), scores(r))
 }
 
 func TestSubmissionThatPrintsWithoutEndGetsResultsAtTheLimit(t *testing.T) {

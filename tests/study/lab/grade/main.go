@@ -1,6 +1,7 @@
 // Command grade scores a student's folder, and writes the result in Gradescope's format. It runs in the project's root.
 //
 //   - submission.go: the student's files in a fresh handout, and their compilation.
+//   - plan.go: the parts and the seeds that a teacher chooses.
 //   - rubric.go: what is run, and what it is worth.
 //   - results.go: the format of results.json.
 package main
@@ -16,7 +17,7 @@ import (
 	"time"
 )
 
-const usage = "usage: go run ./tests/study/lab/grade [-o results.json] [-limit 7m] FOLDER"
+const usage = "usage: go run ./tests/study/lab/grade [-o results.json] [-limit 7m] [-parts 1,2] [-from 1] [-seeds 150] [-joining=false] FOLDER"
 
 func main() {
 	log.SetFlags(0)
@@ -24,21 +25,26 @@ func main() {
 	resultsPath := flags.String("o", "results.json", "the `file` for the results")
 	// Gradescope allows ten minutes, and gives no points at all after that.
 	limit := flags.Duration("limit", 7*time.Minute, "the real time after which unfinished work scores 0")
+	var p plan
+	p.addFlags(flags)
 	_ = flags.Parse(os.Args[1:]) // After an error, Parse exits.
 	if flags.NArg() != 1 || *limit <= 0 {
 		log.Fatal(usage)
+	}
+	if err := p.checkSeeds(); err != nil {
+		log.Fatal(err)
 	}
 	interruptible, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	ctx, cancel := context.WithTimeout(interruptible, *limit)
 	defer cancel()
 
-	r, err := grade(ctx, flags.Arg(0), fullPlan)
+	r, err := grade(ctx, flags.Arg(0), p)
 	err = cmp.Or(context.Cause(interruptible), err) // After Ctrl-C, the score would be too low.
 	if err != nil {
 		log.Fatal(err)
 	}
-	fmt.Printf("%s: %g of %d points\n%s", flags.Arg(0), r.Score, maxPoints, r.Output)
+	fmt.Printf("%s: %g of %d points\n%s", flags.Arg(0), r.Score, p.maxPoints(), r.Output)
 	err = r.write(*resultsPath)
 	if err != nil {
 		log.Fatal(err)
@@ -57,6 +63,7 @@ func grade(ctx context.Context, folder string, p plan) (*results, error) {
 	if err != nil {
 		return nil, err
 	}
+	r.Output = p.describe() + r.Output
 	r.ExecutionTime = int(time.Since(began).Seconds())
 	return r, nil
 }

@@ -13,10 +13,9 @@ import (
 )
 
 const (
-	parts           = 4
+	lastPart        = 4
 	stepPoints      = 10 // The steps of a part share these points.
 	randomRunPoints = 15
-	maxPoints       = parts * (stepPoints + randomRunPoints)
 
 	// stepLimit ends a step that the lab's own watchdog misses, such as one that hangs in an init function. A correct
 	// step needs a hundredth of this time.
@@ -24,12 +23,6 @@ const (
 	tooLate   = "This test has not ended in time, so it scores 0."
 	limitNote = "The grading has reached its time limit, and the unfinished tests score 0.\n"
 )
-
-// plan has the numbers of seeds for each part.
-type plan struct{ seeds, raceSeeds int }
-
-// fullPlan is what a student runs with "go test" and "go test -race -short".
-var fullPlan = plan{seeds: lab.DefaultSeeds, raceSeeds: lab.ShortSeeds}
 
 // score runs one worker at a time. The steps of all parts come first, because they give the most points for their time.
 func (s *submission) score(ctx context.Context, p plan) (*results, error) {
@@ -49,10 +42,13 @@ func (s *submission) score(ctx context.Context, p plan) (*results, error) {
 	}
 	g := &grading{submission: s, plan: p, plain: plain}
 	steps := lab.StepsIn(string(source))
-	for part := lab.Part(1); part <= parts; part++ {
+	if !p.hasJoining {
+		steps = slices.DeleteFunc(steps, lab.Job.NeedsJoining)
+	}
+	for _, part := range p.parts {
 		r.Tests = append(r.Tests, g.scoreSteps(ctx, part, steps))
 	}
-	for part := lab.Part(1); part <= parts; part++ {
+	for _, part := range p.parts {
 		r.Tests = append(r.Tests, g.scoreRandomRuns(ctx, part))
 	}
 	r.Output = s.notes + lab.DescribeLocking(g.passedSeeds)
@@ -96,15 +92,17 @@ func (g *grading) scoreSteps(ctx context.Context, part lab.Part, all []lab.Job) 
 
 func (g *grading) scoreRandomRuns(ctx context.Context, part lab.Part) test {
 	t := test{Name: fmt.Sprintf("%v: random runs", part), Number: fmt.Sprintf("%d.2", part), MaxScore: randomRunPoints}
-	passed, failure := g.run(ctx, g.plain, lab.Job{Part: part, Seed: 1, Count: g.seeds})
+	job := lab.Job{Part: part, Seed: g.from, Count: g.seeds, WithoutJoining: !g.hasJoining}
+	passed, failure := g.run(ctx, g.plain, job)
 	g.passedSeeds = append(g.passedSeeds, passed...)
 	t.Output = fmt.Sprintf("%d of %d seeds pass in a row.\n%s", len(passed), g.seeds, failure)
 	if failure != "" {
 		return t
 	}
 	if g.hasRaceDetector(ctx) {
-		passed, failure = g.run(ctx, g.race, lab.Job{Part: part, Seed: 1, Count: g.raceSeeds})
-		t.Output += fmt.Sprintf("With -race, %d of %d seeds pass in a row.\n%s", len(passed), g.raceSeeds, failure)
+		job.Count = min(job.Count, lab.ShortSeeds)
+		passed, failure = g.run(ctx, g.race, job)
+		t.Output += fmt.Sprintf("With -race, %d of %d seeds pass in a row.\n%s", len(passed), job.Count, failure)
 	}
 	if failure == "" {
 		t.Score = randomRunPoints
