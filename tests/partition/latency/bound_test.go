@@ -25,8 +25,8 @@ const (
 )
 
 // requests returns count successful requests of one kind, each of which took the given time.
-func requests(count int, kind string, took time.Duration) []sample {
-	s := sample{Op: history.Op{Return: took, Outcome: history.Succeeded}, kind: kind, bound: testBound}
+func requests(count int, name string, took time.Duration) []sample {
+	s := sample{Op: history.Op{Return: took, Outcome: history.Succeeded}, kind: kind{name: name}, bound: testBound}
 	return slices.Repeat([]sample{s}, count)
 }
 
@@ -94,11 +94,8 @@ func TestStallsOnlyReportsASingleStall(t *testing.T) {
 }
 
 func TestSlowWritesAreNotBlamedOnTheRequestsThatWaitForThem(t *testing.T) {
-	samples := slices.Concat(
-		requests(20, "long polls", overdue),
-		requests(20, "watches", overdue),
-		requests(20, "writes at the leader", overdue),
-	)
+	write := sample{Op: history.Op{Return: overdue}, kind: kind{name: "writes at the leader", isWrite: true}, bound: testBound}
+	samples := slices.Concat(requests(20, "long polls", overdue), requests(20, "watches", overdue), slices.Repeat([]sample{write}, 20))
 
 	problem, _ := judge(samples, boundsAndStalls)
 
@@ -106,7 +103,7 @@ func TestSlowWritesAreNotBlamedOnTheRequestsThatWaitForThem(t *testing.T) {
 }
 
 func TestQuickRejectionIsAFailureButSlowSuccessIsNot(t *testing.T) {
-	rejected := sample{Op: history.Op{Return: quick, Outcome: history.Failed}, kind: "writes", bound: testBound}
+	rejected := sample{Op: history.Op{Return: quick, Outcome: history.Failed}, kind: kind{name: "writes", isWrite: true}, bound: testBound}
 	samples := append(requests(5, "reads", time.Minute), rejected)
 
 	failure := findFailure(samples)

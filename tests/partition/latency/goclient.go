@@ -61,10 +61,10 @@ func (c GoClient) StartWrites(perSecond int) {
 		if c.mayMove {
 			// The client's node is unknown, so the bound is that of a follower, which is the longer bound.
 			followerWork := m.smallWriteWork(anyFollower)
-			return result{op: op, kind: "writes of a Go client that knows all nodes", work: followerWork}
+			return result{op: op, kind: kind{name: "writes of a Go client that knows all nodes", isWrite: true}, work: followerWork}
 		}
 		writeWork := c.withDistance(m.smallWriteWork(c.node))
-		return result{op: op, kind: "writes of the Go client", work: writeWork}
+		return result{op: op, kind: kind{name: "writes of the Go client", isWrite: true}, work: writeWork}
 	})
 }
 
@@ -104,7 +104,7 @@ func (c GoClient) StartLocks() {
 		holderWork := m.smallWriteWork(holder.Node)
 		waiterWork := c.withDistance(m.leaderWork(c.node).then(m.smallWriteWork(c.node)))
 		locked.Call = release.Call // The time before the release does not count.
-		return result{op: locked, kind: "waits for a lock", work: holderWork.then(waiterWork)}
+		return result{op: locked, kind: kind{name: "waits for a lock"}, work: holderWork.then(waiterWork)}
 	})
 }
 

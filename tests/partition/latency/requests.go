@@ -36,7 +36,7 @@ func (l *Load) StartWrites(largestValue int) {
 		size := rand.IntN(largestValue)
 		write := clients[node].Send(http.MethodPut, l.path("written?ttl=1"), filler[:size])
 		op := write.As("%s of %d bytes", write.Text, size)
-		return result{op: op, kind: m.kindAt("writes", node), work: m.writeWork(node, size)}
+		return result{op: op, kind: m.kindAt(kind{name: "writes", isWrite: true}, node), work: m.writeWork(node, size)}
 	})
 }
 
@@ -54,11 +54,11 @@ func (l *Load) StartReads() {
 			path = "/v1/kv?prefix=" + run.LastingKey
 		}
 		read := clients[node].Send(http.MethodGet, path, "")
-		return result{op: read.Op, kind: m.kindAt("reads", node), work: m.readWork(node)}
+		return result{op: read.Op, kind: m.kindAt(kind{name: "reads"}, node), work: m.readWork(node)}
 	})
 	l.repeat(renewalsPerSecond, func(m measurement, _ int) result {
 		node := l.randomNode()
 		renewal := clients[node].Send(http.MethodPost, l.path("renewed?renew=true"), "")
-		return result{op: renewal.Op, kind: "renewals", work: m.renewalWork(node)}
+		return result{op: renewal.Op, kind: kind{name: "renewals"}, work: m.renewalWork(node)}
 	})
 }

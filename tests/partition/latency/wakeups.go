@@ -45,7 +45,7 @@ func (l *Load) StartLongPolls() {
 		op := last.As("%s, timed from the release%s", last.Text, describeWrite(&release))
 		op.Call = release.Call
 		releaseAndNews := m.smallWriteWork(holder.Node).then(m.leaderWork(waiter.Node))
-		return result{op: op, kind: "long polls", work: releaseAndNews}
+		return result{op: op, kind: kind{name: "long polls"}, work: releaseAndNews}
 	})
 }
 
@@ -87,7 +87,7 @@ func lastToReturn(release run.Response, polls []run.Response) run.Response {
 // failedPollOrRelease returns the result for a failed request. It needs no work, because a failure is not timed.
 func failedPollOrRelease(resp run.Response) result {
 	op := resp.As("%s → %d %s", resp.Text, resp.Status, strings.TrimSpace(resp.Body))
-	return result{op: op, kind: "long polls and releases"}
+	return result{op: op, kind: kind{name: "long polls and releases"}}
 }
 
 // StartWatches times how soon a watch of the Go client shows a write.
@@ -109,7 +109,7 @@ func (l *Load) StartWatches() {
 		op.Text += describeWrite(write.Load())
 		op.Client = "watcher at " + history.NodeName(node)
 		writeAndNews := m.smallWriteWork(writer.Node).then(m.leaderWork(node))
-		return result{op: op, kind: m.kindAt("watches", node), work: writeAndNews}
+		return result{op: op, kind: m.kindAt(kind{name: "watches"}, node), work: writeAndNews}
 	})
 }
 

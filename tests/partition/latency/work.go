@@ -97,9 +97,11 @@ func (m measurement) readWork(node int) work {
 
 // kindAt adds a node's role to the name of a kind of request. The roles are judged separately, so that the slow requests
 // of one role cannot hide among the fast requests of the other.
-func (m measurement) kindAt(requests string, node int) string {
+func (m measurement) kindAt(k kind, node int) kind {
 	if node == m.leader {
-		return requests + " at the leader"
+		k.name += " at the leader"
+	} else {
+		k.name += " at a follower"
 	}
-	return requests + " at a follower"
+	return k
 }

@@ -63,7 +63,7 @@ func (s Script) draw(p *Player, withRecovery bool) (diagram string, f *sim.Failu
 
 // Legend explains a diagram.
 const Legend = `│ follower  ┆ candidate  ┃ leader, nothing: down  ├──▶│ arrives  ├──╳│ is lost  ○ sends  ▪ saves
-F3 L3 C3 P3: follower, leader, candidate, pre-candidate of term 3, which does what is said`
+F3 L3 C3 P3: a follower, leader, candidate or pre-candidate of term 3 does what the row says`
 
 // drawing turns the commands of a script, and the events that they cause, into a Diagram.
 type drawing struct {
@@ -138,12 +138,13 @@ func (d *drawing) drawEvent(e sim.StageEvent) {
 	r := Row{At: e.At.Number, Text: e.Text}
 	switch e.Kind {
 	case sim.Sent:
-		merged := d.mergeWithRowAbove(e)
+		r.Mark = MarkSent
+		r.Text = e.Label + " " + e.Text
+		r.receivers = []string{e.Peer.Name}
+		merged := d.mergeWithRowAbove(r)
 		if merged {
 			return
 		}
-		r.Mark = MarkSent
-		r.Text = e.Label + " " + e.Text + sentTo + e.Peer.Name
 	case sim.Transition:
 		r.Mark = RoleMark(e.Event)
 		r.Text += "  [" + string(e.Event.Rule) + "]"
@@ -157,23 +158,19 @@ func (d *drawing) drawEvent(e sim.StageEvent) {
 	d.addRow(r)
 }
 
-// sentTo separates a message from the list of its receivers.
-const sentTo = "  → "
-
 // mergeWithRowAbove adds the receiver of a message to the last row, if that row sends the same message
 // to other servers. It reports whether it did.
-func (d *drawing) mergeWithRowAbove(e sim.StageEvent) bool {
+func (d *drawing) mergeWithRowAbove(r Row) bool {
 	if len(d.rows) == 0 {
 		return false
 	}
 	above := &d.rows[len(d.rows)-1]
-	message, receivers, _ := strings.Cut(above.Text, sentTo)
-	isSameMessage := above.At == e.At.Number && above.Mark == MarkSent && message == e.Label+" "+e.Text
-	isRepeated := slices.Contains(strings.Split(receivers, ", "), e.Peer.Name) // A second copy gets its own row.
+	isSameMessage := above.At == r.At && above.Mark == MarkSent && above.Text == r.Text
+	isRepeated := slices.Contains(above.receivers, r.receivers[0]) // A second copy gets its own row.
 	if !isSameMessage || isRepeated {
 		return false
 	}
-	above.Text += ", " + e.Peer.Name
+	above.receivers = append(above.receivers, r.receivers...)
 	return true
 }
 
@@ -187,18 +184,19 @@ func (d *drawing) addRow(r Row) {
 	d.Add(r)
 }
 
-// finish draws the last command if it has no row yet, and returns the title and the diagram. If a message goes to
-// all other servers, and their list is long, finish replaces the list with "all".
+// finish draws the last command if it has no row yet, and returns the title and the diagram. It adds the receivers
+// to each sent message, or "all" if they are all other servers and their list is long.
 func (d *drawing) finish() string {
 	const longList = 3
 	d.drawCommand()
 	otherServers := len(d.Lanes) - 1
 	for k := range d.rows {
 		r := &d.rows[k]
-		message, receivers, _ := strings.Cut(r.Text, sentTo)
-		receiverCount := strings.Count(receivers, ",") + 1
-		if r.Mark == MarkSent && receiverCount == otherServers && receiverCount >= longList {
-			r.Text = message + sentTo + "all"
+		switch count := len(r.receivers); {
+		case count == otherServers && count >= longList:
+			r.Text += "  → all"
+		case count > 0:
+			r.Text += "  → " + strings.Join(r.receivers, ", ")
 		}
 	}
 	return paragraph(d.title) + "\n\n" + d.Diagram.String()

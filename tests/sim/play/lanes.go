@@ -44,6 +44,8 @@ type Row struct {
 	// An arrow is drawn if From differs from To.
 	From, To int
 	Lost     bool // whether the arrow ends in a cross
+
+	receivers []string // the servers to which a row with MarkSent sends its message
 }
 
 // drawnRow is a Row, with a copy of the lanes as they were when the row was added.

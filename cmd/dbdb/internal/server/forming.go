@@ -127,12 +127,6 @@ func (t formingTransport) InstallSnapshot(to raft.NodeID, a raft.InstallSnapshot
 	t.Client.InstallSnapshot(to, a, done)
 }
 
-// majorityJoined is returned as an error to stop the founder's Raft node, so that promoteTogether can write
-// to its log.
-type majorityJoined struct{ learners []raft.NodeID }
-
-func (majorityJoined) Error() string { return "a majority of --peers has joined" }
-
 // promoteTogether appends one configuration in which all these learners are voters, and returns the
 // new log. It changes nothing if one of them has been removed meanwhile.
 //

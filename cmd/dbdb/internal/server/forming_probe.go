@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -24,8 +25,8 @@ type peerResult struct {
 }
 
 // awaitMajority polls the listed nodes until the formation ends, and reports who is missing. It returns
-// majorityJoined if the founder must promote them.
-func (s *server) awaitMajority(ctx context.Context, f *formation) error {
+// the learners that the founder must promote together, or nil.
+func (s *server) awaitMajority(ctx context.Context, f *formation) []raft.NodeID {
 	results := make([]peerResult, len(f.peers))
 	begin, logged := time.Now(), ""
 	for {
@@ -40,7 +41,7 @@ func (s *server) awaitMajority(ctx context.Context, f *formation) error {
 		joined, missing := f.tally(results)
 		if !f.raftPromotes() && 1+len(joined) >= f.majority() {
 			s.log.Info("a majority of --peers has joined, and becomes the voters")
-			return majorityJoined{joined}
+			return joined
 		}
 		why := f.describe(s.cfg.NodeID, missing)
 		f.why.Store(&why)
@@ -94,14 +95,16 @@ func (s *server) probeListed(ctx context.Context, addr, joinReason string) peerR
 	st, err := s.probe.status(httpCtx, addr)
 	info := s.backend.Info()
 	member, isMember := info.Configuration.Member(raft.NodeID(st.ID))
+	denied, hasNoAccess := errors.AsType[noAccessError](err) // status returns no other error.
 	switch {
-	case err != nil:
-		return peerResult{reason: strings.TrimPrefix(err.Error(), addr+" is "), joinReason: joinReason}
+	case hasNoAccess:
+		return peerResult{reason: denied.reason(), joinReason: joinReason}
 	case st.Name == "" && joinReason != "":
 		return peerResult{reason: "unreachable, and last reported: " + joinReason, joinReason: joinReason}
 	case st.Name == "":
 		return peerResult{reason: "unreachable"}
 	case st.Cluster == "":
+		// Every release sends only a sentence. Its subject is cut off for display, and decides nothing.
 		joinReason = strings.TrimPrefix(s.probe.waitsFor(httpCtx, addr), st.Name+" is ")
 		return peerResult{reason: "not joined: " + joinReason, joinReason: joinReason}
 	case st.Cluster != info.Cluster:

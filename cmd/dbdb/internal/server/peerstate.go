@@ -1,6 +1,10 @@
 package server
 
-import "dbdb/kvstore/api"
+import (
+	"errors"
+
+	"dbdb/kvstore/api"
+)
 
 // probe is the result of asking one peer for its members.
 type probe struct {
@@ -27,8 +31,9 @@ const (
 // it has no data by sending "members": [], which every release does. If that field is null or missing,
 // or the response is an error, the list is nil and proves nothing.
 func (p probe) state() peerState {
+	_, hasNoAccess := errors.AsType[noAccessError](p.err)
 	switch {
-	case hasCode(p.err, noAccessCode):
+	case hasNoAccess:
 		return peerNoAccess
 	case p.err != nil:
 		return peerUnreachable
