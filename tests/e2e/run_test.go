@@ -40,6 +40,20 @@ func runScript(t *testing.T, line string) *exec.Cmd {
 	return cmd
 }
 
+// startOnTerminal starts cmd on a new terminal, and kills cmd when the test ends. The screen collects its output.
+func startOnTerminal(t *testing.T, cmd *exec.Cmd) (terminal *os.File, screen *testkit.Buffer) {
+	terminal, err := pty.Start(cmd)
+	require.NoError(t, err)
+	screen = new(testkit.Buffer)
+	go func() { _, _ = io.Copy(screen, terminal) }()
+	t.Cleanup(func() {
+		_ = cmd.Process.Kill()
+		_ = cmd.Wait() // It reports the signal.
+		terminal.Close()
+	})
+	return terminal, screen
+}
+
 func awaitFakeNodes(t *testing.T, cmd *exec.Cmd, want int) {
 	testkit.Eventually(t, strconv.Itoa(want)+" nodes run", func() bool {
 		locks, _ := filepath.Glob(filepath.Join(cmd.Dir, "data/*/LOCK"))
@@ -59,20 +73,12 @@ func TestLogOfMakeRunSurvivesCtrlBackslash(t *testing.T) {
 		t.Skip("a background job ignores Ctrl-C")
 	}
 	cmd := runScript(t, `ulimit -c 0; trap : INT; "$@"; read`) // This shell keeps the terminal open.
-	terminal, err := pty.Start(cmd)
-	require.NoError(t, err)
-	var screen testkit.Buffer
-	go func() { _, _ = io.Copy(&screen, terminal) }()
-	defer func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait() // It reports the signal.
-		terminal.Close()
-	}()
+	terminal, screen := startOnTerminal(t, cmd)
 	awaitFakeNodes(t, cmd, 3)
 	testkit.Eventually(t, "the log's filter runs", func() bool { return strings.Contains(screen.String(), "starts") })
 
 	const ctrlBackslash, ctrlC = "\x1c", "\x03"
-	_, err = terminal.WriteString(ctrlBackslash + ctrlC)
+	_, err := terminal.WriteString(ctrlBackslash + ctrlC)
 	require.NoError(t, err)
 	awaitFakeNodes(t, cmd, 0)
 	testkit.Eventually(t, "the log shows three stops", func() bool { return strings.Count(screen.String(), "stops") == 3 })

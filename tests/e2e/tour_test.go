@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -10,7 +9,6 @@ import (
 
 	"dbdb/tests/testkit"
 
-	"github.com/creack/pty"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -57,15 +55,7 @@ func TestShortLogOfMakeRunKeepsASnapshotsIndex(t *testing.T) {
 	const line = `time=2026-01-02T03:04:05.678Z level=INFO msg="snapshot written" node=node1 index=29 term=2 took=3ms`
 	cmd := runScript(t, `"$@"; read`) // This shell keeps the terminal open.
 	require.NoError(t, os.WriteFile(filepath.Join(cmd.Dir, "node"), []byte("#!/bin/sh\necho '"+line+"' >&2\n"), 0o700))
-	terminal, err := pty.Start(cmd)
-	require.NoError(t, err)
-	var screen testkit.Buffer
-	go func() { _, _ = io.Copy(&screen, terminal) }()
-	defer func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait() // It reports the signal.
-		terminal.Close()
-	}()
+	_, screen := startOnTerminal(t, cmd)
 
 	const want = "03:04:05.678 node1  snapshot written, up to entry 29\r\n"
 	testkit.Eventually(t, "the log shows "+want, func() bool { return strings.Contains(screen.String(), want) })
