@@ -27,6 +27,9 @@ const (
 type handout string
 
 func newHandout(t *testing.T) handout {
+	if testing.Short() {
+		t.Skip("compiles a handout: .ci/run study runs it")
+	}
 	t.Chdir(root)
 	dir := t.TempDir()
 	output, err := exec.Command("go", "run", "./tests/study/lab/handout", dir).CombinedOutput()
