@@ -120,8 +120,8 @@ func TestPart2Step7Figure8(t *testing.T) {
 	})
 }
 
-// The second server has entries that another leader has left. A short request proves only that its first entry matches,
-// so it must not commit the others, however high LeaderCommit is (Figure 2, AppendEntries 5).
+// The second server has entries that another leader has left. A short request proves only that entry 1 matches, so
+// that server must not commit its later entries, however high LeaderCommit is (Figure 2, AppendEntries 5).
 func TestPart2Step8AFollowerCommitsOnlyThroughTheLastNewEntry(t *testing.T) {
 	lab.Step(t, startInLab, func(c *lab.Cluster) {
 		servers := c.StartWithLogs("133", "1222222222222", "133")

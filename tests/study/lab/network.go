@@ -87,6 +87,10 @@ func (p *Process) newCall(to Member, method string, args any) *call {
 	switch {
 	case !slices.Contains(methods, method) || !p.method(method).IsValid():
 		w.fail(p.node, callRule, "%v calls the method %q. The name must be one of %q, and Raft must have that method.", p, method, methods)
+	case p.method(method).Type().NumIn() != 2 || p.method(method).Type().In(1).Kind() != reflect.Pointer:
+		w.fail(p.node, callRule, "%v calls %s, whose second parameter must be a pointer to its reply. Keep the given signature.", p, method)
+	case !reflect.Indirect(reflect.ValueOf(args)).IsValid():
+		w.fail(p.node, callRule, "%v calls %s with nil for its arguments.", p, method)
 	case to == w.namesake():
 		w.fail(p.node, namesakeRule, "%v calls a second server with the name %v, which AddServer must reject first.", p, to)
 	case c.to == nil:

@@ -16,6 +16,7 @@ const (
 	maxLogBytes = 8192
 
 	availableRule = "A connected majority makes progress (§2)"
+	applyRule     = "Every server applies what is committed (§5.3)"
 )
 
 // checkProgress runs after the faults. First the whole cluster must work, and then a bare majority.
@@ -69,8 +70,8 @@ func (w *world) checkService(group []*node) {
 	if w.Part < logPart {
 		return
 	}
-	if len(group) > 1 { // A follower must catch up without the help of a client's command.
-		w.awaitAppliedThrough(group, w.awaitLeader(group, stableTime).process.lastApplied)
+	if len(group) > 1 {
+		w.awaitCatchUp(group)
 	}
 	for _, n := range group {
 		w.awaitService(group, n, "set")
@@ -113,12 +114,26 @@ func (w *world) awaitService(group []*node, n *node, op string) {
 	w.await(availableRule, isServed, func() *gap { return w.commandGap(group, n, command, err) })
 }
 
-func (w *world) awaitApplied(group []*node) { w.awaitAppliedThrough(group, len(w.committed)) }
+// awaitCatchUp waits, without clients, until the followers have applied what their leader has. It looks for the leader
+// each time, because a new leader may know of fewer commits until a client sends a command.
+func (w *world) awaitCatchUp(group []*node) {
+	applied := 0
+	hasCaughtUp := func() bool {
+		leader := w.leaderOf(group, stableTime)
+		if leader == nil {
+			return false
+		}
+		applied = leader.process.lastApplied
+		return !slices.ContainsFunc(group, func(n *node) bool { return n.process.lacksCommandThrough(applied) })
+	}
+	w.await(applyRule, hasCaughtUp, func() *gap { return w.entryGap(group, applied) })
+}
 
-func (w *world) awaitAppliedThrough(group []*node, committed int) {
+func (w *world) awaitApplied(group []*node) {
+	committed := len(w.committed)
 	for _, n := range group {
 		hasApplied := func() bool { return !n.process.lacksCommandThrough(committed) }
-		w.await("Every server applies what is committed (§5.3)", hasApplied, func() *gap { return w.entryGap(group, committed) })
+		w.await(applyRule, hasApplied, func() *gap { return w.entryGap(group, committed) })
 	}
 }
 

@@ -19,7 +19,7 @@ import (
 const (
 	hangRule = "A server must not hang" + ofThisLab
 	loopHelp = "a goroutine loops without end. Does a loop lack its time.Sleep, or its way out? " +
-		"The simulated clock stands still after a sleep until a deadline, so test that with !time.Now().Before(deadline), and not with After.\n"
+		"If it sleeps until a deadline, it must not wait for time.Now().After(deadline), because the simulated clock then stands still.\n"
 	lockHelp = `a goroutine waits for a mutex that stays locked.
 Look for a second Lock, a return without Unlock, or a goroutine that holds the mutex while it waits
 in r.call, in time.Sleep or for a channel.
