@@ -194,7 +194,7 @@ func (w *world) followerGap(leader, n *node, id entryID) *gap {
 		return blame(n, "%v replies without Success to %v, although its log %v has the previous entry.", n, c, n.saved.Log)
 	case !c.reply.Success:
 		return blame(leader, "%v, whose log is %v, still has to reject %v. Does the leader %v lower nextIndex after each rejection, even of a heartbeat, "+
-			"and send its snapshot if that has replaced the next entry?", n, n.saved.Log, c, leader)
+			"and send its snapshot if that has replaced the next entry? Is a matchIndex too high, so that nextIndex cannot fall?", n, n.saved.Log, c, leader)
 	case c.lastNew() < id.index:
 		return blame(leader, "The leader %v has saved entry %v, but its requests to %v stop before that entry, as in %v. "+
 			"Does it send the entries from nextIndex on, and raise nextIndex after a success?", leader, id, n, c)
