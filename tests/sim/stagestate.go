@@ -91,7 +91,7 @@ func (s *Stage) State(number int) ServerState {
 	if n.up {
 		state.Applied = contentsOf(n.store)
 		s.describeCore(&state, n)
-		log = s.wholeLog(n.replica.Raft())
+		log = s.wholeLog(n)
 		sameVote := durable.term == state.Term && durable.votedFor == state.Vote
 		state.Disk.Lags = !sameVote || !slices.Equal(durable.entries, log)
 	}
@@ -146,11 +146,15 @@ func (s *Stage) describeCore(state *ServerState, n *node) {
 
 // wholeLog returns a running server's log from index 1. The server may have discarded the entries that
 // its snapshot covers, so they are taken from the checker's list of committed entries.
-func (s *Stage) wholeLog(core *raft.Raft) []entryID {
+func (s *Stage) wholeLog(n *node) []entryID {
+	core := n.replica.Raft()
 	st := core.Status()
 	checker := s.w.checker
 	covered := min(st.SnapshotIndex, checker.lastCommitted())
 	log := entryIDsOf(checker.committed[:covered])
+	// A core with a bug can commit two entries at one index, so the server's own entries take precedence.
+	disk := &n.diskModel.submitted
+	copy(log, disk.entries[:min(disk.snapshot, disk.last())])
 	for _, e := range core.LogEntries(st.SnapshotIndex+1, st.LastIndex) {
 		log = append(log, entryIDOf(e))
 	}

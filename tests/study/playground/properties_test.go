@@ -99,6 +99,22 @@ func TestFilmsNameLeaderCompletenessWhereItIsFirstViolated(t *testing.T) {
 	}
 }
 
+// In this film, entry 4 is committed in term 3 and again in term 4, and n1 compacts the second one.
+func TestFilmShowsTheEntriesThatAServerHasCompacted(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds a core")
+	}
+	t.Chdir("../../..")
+	recorded, err := recordFilm(changePrefix + "snapshot-replaces-newer-entries.json")
+	require.NoError(t, err)
+	var film play.Film
+	require.NoError(t, json.Unmarshal(recorded, &film))
+
+	n1 := film.Steps[len(film.Steps)-1].Servers[0]
+	require.EqualValues(t, 4, n1.Snapshot)
+	assert.EqualValues(t, 4, n1.Log[3].Term)
+}
+
 // firstIncompleteLeader returns the first step in which a leader lacks an entry that was committed in an earlier term, or -1.
 func firstIncompleteLeader(steps []play.Step) int {
 	var leaders []sim.ServerState // the leaders of all steps so far
