@@ -127,10 +127,10 @@ func (key *expiringKey) poll() run.Response {
 
 // deletionMustBeCommitted reports whether the leader of firstSighting must have deleted the key, if it still leads.
 //
-// In virtual time, timers are never late, so the leader has proposed the deletion by latestExpiry. If a write that
-// began after that time is committed, then so is the deletion. A burst of requests excuses a delay, because the leader
-// limits the deletions in flight, and its full queues may reject a deletion. An extension with an unknown outcome also
-// excuses a delay, because it may have restarted the TTL.
+// In virtual time, the leader has proposed the deletion by latestExpiry, unless interrupts made it miss a sixth of its
+// ticks, which is very rare. If a write that began after that time is committed, then so is the deletion. A burst of
+// requests excuses a delay, because the leader limits the deletions in flight, and its full queues may reject a
+// deletion. An extension with an unknown outcome also excuses a delay, because it may have restarted the TTL.
 func (key *expiringKey) deletionMustBeCommitted() bool {
 	seenAt := key.firstSighting.Return
 	leaderIsPunctual := key.client.IsVirtual() && !key.client.HadBurstSince(seenAt)
