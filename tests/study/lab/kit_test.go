@@ -31,7 +31,7 @@ func newHandout(t *testing.T) handout {
 		t.Skip("compiles a handout: .ci/run study runs it")
 	}
 	t.Chdir(root)
-	dir := t.TempDir()
+	dir := filepath.Join(t.TempDir(), "my raft") // A student's path may have a space.
 	output, err := exec.Command("go", "run", "./tests/study/lab/handout", dir).CombinedOutput()
 	require.NoError(t, err, string(output))
 	return handout(dir)

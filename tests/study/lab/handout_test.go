@@ -1,0 +1,51 @@
+package lab
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"dbdb/tests/mutants/mutant"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestFreshHandoutCompilesAndFailsAsUnwritten(t *testing.T) {
+	h := newHandout(t)
+
+	output, err := h.run("test")
+
+	assert.Error(t, err)
+	assert.Contains(t, output, "newRaft is not written yet: see part 1 in README.md")
+	assert.Contains(t, output, "To repeat it: go test -run TestPart1Step1ThreeServersElectALeader\n")
+	assert.NotContains(t, output, "does not always fail")
+	assert.NoFileExists(t, filepath.Join(string(h), "format1.go"))
+}
+
+func TestHandoutPassesWithMinisFiles(t *testing.T) {
+	h := newHandout(t)
+	h.solve(t, mini, mutant.Mutant{})
+
+	output, err := h.run("test", "-seeds", "2")
+
+	assert.NoError(t, err, output)
+	assert.Contains(t, output, "Part 4 (snapshots and joining): 6 of 6 steps pass")
+	assert.Contains(t, output, "Part 4 (snapshots and joining): 2 of 2 seeds pass")
+}
+
+func TestGradeCountsEachPartWhileALaterPartIsUnwritten(t *testing.T) {
+	h := newHandout(t)
+	disk := filepath.Join(string(h), "disk.go")
+	unwritten, err := os.ReadFile(disk)
+	require.NoError(t, err)
+	h.solve(t, mini, mutant.Mutant{})
+	require.NoError(t, os.WriteFile(disk, unwritten, 0o644))
+
+	output, err := h.run("test", "-grade", "-seeds", "3")
+
+	assert.Error(t, err)
+	assert.Contains(t, output, "Part 2 (the log): 3 of 3 seeds pass (100%)")
+	assert.Contains(t, output, "Part 3 (crashes): 0 of 3 seeds pass (0.0%)")
+	assert.Contains(t, output, "Part 4 (snapshots and joining): 0 of 3 seeds pass (0.0%)")
+}
