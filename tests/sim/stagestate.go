@@ -145,7 +145,7 @@ func (s *Stage) describeCore(state *ServerState, n *node) {
 }
 
 // wholeLog returns a running server's log from index 1. The server may have discarded the entries that
-// its snapshot covers, so they are taken from the checker's list of committed entries.
+// its snapshot covers, so they are taken from its simulated disk, or else from the checker's committed entries.
 func (s *Stage) wholeLog(n *node) []entryID {
 	core := n.replica.Raft()
 	st := core.Status()
