@@ -51,8 +51,18 @@ func (c *composition) restore() {
 	app.awaitRecovery()
 }
 
+// upgradeRecipe returns the manual's commands for a rolling upgrade.
+func (c *composition) upgradeRecipe() string {
+	section := manualSection(c.t, "deployment.md", "Docker Compose")
+	return shellBlock.FindStringSubmatch(section)[1]
+}
+
 // upgrade replaces each container as the manual says, while a client holds a lock.
 func (c *composition) upgrade() {
+	testkit.Eventually(c.t, "node1 counts all nodes", func() bool {
+		_, report := c.servers[0].call("GET", "/v1/cluster", "")
+		return strings.Contains(report, "One node may fail")
+	})
 	client := newGoClient(c.t, dbdb.Config{Endpoints: addresses(c.servers)})
 	lease, err := client.Lock(c.t.Context(), "job", dbdb.LockOptions{})
 	require.NoError(c.t, err)
@@ -60,8 +70,7 @@ func (c *composition) upgrade() {
 		s.markDown()
 	}
 
-	section := manualSection(c.t, "deployment.md", "Docker Compose")
-	c.runScript(shellBlock.FindStringSubmatch(section)[1])
+	c.runScript(c.upgradeRecipe())
 
 	c.up()
 	require.NoError(c.t, lease.Context().Err(), "the lock must outlast the upgrade")
@@ -88,6 +97,15 @@ func TestDockerCompose(t *testing.T) {
 	c.run("down")
 	c.up()
 	kept("before")
+
+	// While a node is down, the upgrade replaces no container.
+	c.stop(c.servers[2])
+	containers := c.run("ps", "-a", "-q")
+	// The recipe sleeps only after a restart, and would then wait for ever.
+	out, _ := c.script("sleep() { exit 1; }\n" + c.upgradeRecipe()).CombinedOutput()
+	require.Equal(t, containers, c.run("ps", "-a", "-q"), "%s", out)
+	require.Contains(t, string(out), "Nothing was restarted")
+	c.up()
 
 	c.upgrade()
 	kept("before")

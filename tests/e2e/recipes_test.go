@@ -18,9 +18,8 @@ import (
 var (
 	inlineRecipe = regexp.MustCompile("`((?:dbdb|curl|docker-compose|kubectl) [^`\n]* [|>] [^`\n]*)`")
 	sendsRequest = regexp.MustCompile(`curl .*localhost:|dbdb (get|set|del|lock|list|watch|export|import|status|members|transfer|finalize|health)\b`)
-	// These recipes run until they are stopped. The registration script has its own tests. So has the upgrade under
-	// Compose, which must wait for a dead node.
-	runsForever = regexp.MustCompile(`exec \./server|status --watch|make playground|until docker-compose`)
+	// These recipes run until they are stopped. The registration script has its own tests.
+	runsForever = regexp.MustCompile(`exec \./server|status --watch|make playground`)
 
 	prompt      = regexp.MustCompile(`(?m)^\$ |^\{".*`) // or the output under a prompt
 	pathToDbdb  = regexp.MustCompile(`(\./bin/|docker-compose exec .*? /|kubectl exec .*? -- )dbdb`)
