@@ -153,3 +153,15 @@ func TestClusterThatHasNotFormedRaisesAnAlert(t *testing.T) {
       - {alertname: DbdbDoesNotServe, eval_time: 2m}
 `)
 }
+
+// A follower with a full disk reports a stall of up to 6.5 s between two attempts. From minute 3, the stall is real.
+func TestStallAlertIgnoresTheBackoffForAFullDisk(t *testing.T) {
+	testAlerts(t, `
+  - interval: 1m
+    input_series:
+      - {series: 'dbdb_commit_stall_seconds{instance="node3"}', values: '6.5 6.5 6.5 8 68'}
+    alert_rule_test:
+      - {alertname: DbdbCommitsStalled, eval_time: 2m}
+      - {alertname: DbdbCommitsStalled, eval_time: 4m, exp_alerts: [{}]}
+`)
+}
