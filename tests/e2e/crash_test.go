@@ -162,7 +162,8 @@ func (j *journey) loseDisk(s *server) {
 	j.members = without(j.members, s)
 	s.flags("--join", j.members[0].address())
 	remedy := "dbdb members remove " + s.name + " --http " + j.members[0].address()
-	s.fails(3, "dbdb: "+s.name+" is already a member with different data (was its directory deleted?). Run: "+remedy)
+	s.fails(3, "dbdb: "+s.name+" is already a member with different data. "+
+		"Did it run in another folder, or with another --data-dir? Then start it as before. Was its directory deleted? Run: "+remedy)
 	j.dropMember(s.name, j.members[0])
 	j.join(s)
 }
