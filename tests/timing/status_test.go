@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"dbdb/tests/simnet"
 	"dbdb/tests/testkit"
 	"dbdb/tests/testkit/simcluster"
 
@@ -109,12 +110,29 @@ func requireNoRemovalAfterRestart(t *testing.T, fail func(*testing.T, *simcluste
 }
 
 func TestStatusWaitsForAFailedNodeOnlyAtFirst(t *testing.T) {
-	afterEachFailure(t, func(t *testing.T, c *simcluster.Cluster) {
-		status := simcluster.Request{Method: "GET", Path: "/v1/cluster"}
-		assert.LessOrEqual(t, c.Timed(c.Leader, status), maxStatusWait+ms)
-		time.Sleep(2 * time.Second)
-		assert.LessOrEqual(t, c.Timed(c.Leader, status), fast.roundTrip+ms)
-	})
+	afterEachFailure(t, func(t *testing.T, c *simcluster.Cluster) { requireWaitOnlyAtFirst(t, c, 1) })
+}
+
+func TestStatusWaitsOnlyAtFirstIfOnlyTheHeartbeatsPass(t *testing.T) {
+	for _, reporter := range []int{1, 3} {
+		withEachFirewall(t, func(t *testing.T, firewall simnet.Firewall) {
+			c := newTolerantCluster(t, fastLinks)
+			spareHeartbeats(c)
+			block(c, firewall, append(fromLeader(3), toLeader(3)...))
+			requireWaitOnlyAtFirst(t, c, reporter)
+		})
+	}
+}
+
+// requireWaitOnlyAtFirst requires that from two seconds after a fault, a node's reports take one round trip.
+func requireWaitOnlyAtFirst(t *testing.T, c *simcluster.Cluster, reporter int) {
+	status := simcluster.Request{Method: "GET", Path: "/v1/cluster"}
+	require.LessOrEqual(t, c.Timed(simcluster.Address(reporter), status), maxStatusWait+ms)
+	time.Sleep(2 * time.Second)
+	for range 50 {
+		require.LessOrEqual(t, c.Timed(simcluster.Address(reporter), status), fast.roundTrip+ms)
+		time.Sleep(100 * ms)
+	}
 }
 
 // A request waits for the report that is being built, and then for its own.
