@@ -1,8 +1,11 @@
 package client
 
 import (
+	"bufio"
+	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -12,8 +15,7 @@ import (
 // CommandAt returns the index of the command's name in args. Shared flags may precede the name, as in "dbdb --http
 // node1:8221 get x". If there is no command, as when a node starts, CommandAt returns len(args).
 func CommandAt(args []string) int {
-	var c client
-	specs := append(c.connectionFlags(), c.formatFlags(textOrJSON)...)
+	specs := sharedFlags()
 	at := 0
 	for at < len(args) && strings.HasPrefix(args[at], "-") {
 		name, _, hasValue := strings.Cut(strings.TrimLeft(args[at], "-"), "=")
@@ -28,14 +30,27 @@ func CommandAt(args []string) int {
 	return min(at, len(args))
 }
 
+func sharedFlags() []cli.Flag {
+	var c client
+	return append(c.connectionFlags(), c.formatFlags(textOrJSON)...)
+}
+
 // Run finds the command and runs it.
+//
+// It writes the command's reply at once, up to the 64 KiB that a pipe holds. Otherwise a reader such as grep -q
+// could exit between two writes, and SIGPIPE would end the command.
 func (p Program) Run(ctx context.Context, args []string, env cli.Environment, s cli.Streams) error {
-	c := &client{program: p, Streams: s}
+	c := &client{program: p, Streams: s, unbuffered: s.Out}
 	cmd, rest, err := c.find(args)
 	if err != nil {
 		return err
 	}
-	return c.start(ctx, cmd, rest, env)
+	reply := bufio.NewWriterSize(s.Out, 64<<10)
+	if !isTerminal(s.Out) {
+		c.Out = struct{ io.Writer }{reply} // A command's own bufio.Writer must not reuse and flush this buffer.
+	}
+	err = c.start(ctx, cmd, rest, env)
+	return cmp.Or(err, reply.Flush())
 }
 
 // find returns the command that a command line names, and the command line without that name.
@@ -51,6 +66,10 @@ func (c *client) find(args []string) (Command, []string, error) {
 			return cmd, slices.Concat(flags, args[len(name):]), nil
 		}
 		names = append(names, cmd.Name)
+	}
+	// The unknown word may be the value of a flag that follows a flag without its value.
+	if _, _, err := cli.Parse(append(sharedFlags(), c.program.Node...), flags, cli.NoWords); err != nil {
+		return Command{}, nil, cli.Misuse(cli.HelpHint, "%v", err)
 	}
 	return Command{}, nil, cli.Misuse(cli.HelpHint, "unknown command %q: the commands are %s", args[0], strings.Join(names, ", "))
 }

@@ -75,6 +75,7 @@ func logIndex(v string) (raft.Index, error) {
 }
 
 func (v *logViewer) run(ctx context.Context) error {
+	v.Out = v.unbuffered
 	if v.from > v.to {
 		return cli.Misuse(cli.HelpHint, "--from %d is after --to %d", v.from, v.to)
 	}

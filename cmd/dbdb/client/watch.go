@@ -43,6 +43,7 @@ const watchHelp = `If its node fails, the watch resumes on the next one. In JSON
 
 // run prints changes until it is interrupted, or until nobody reads them.
 func (w *watcher) run(ctx context.Context) error {
+	w.Out = w.unbuffered
 	if w.exact && w.prefix() == "" {
 		return cli.Misuse(cli.HelpHint, "--exact needs a key")
 	}
