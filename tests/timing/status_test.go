@@ -67,6 +67,22 @@ func TestLeaderReportsNoQuorumRightAfterBothFollowersHaveFailed(t *testing.T) {
 	})
 }
 
+// The pause makes the leader's latest polls time out.
+func TestLeaderServesRightAfterBothFollowersHaveResumed(t *testing.T) {
+	for pause := 2 * time.Second; pause < 3*time.Second; pause += 200 * ms {
+		synctest.Test(t, func(t *testing.T) {
+			c := newTolerantCluster(t, fastLinks)
+			for _, follower := range c.Processes[1:] {
+				follower.Pause(true)
+				time.AfterFunc(pause, func() { follower.Pause(false) })
+			}
+			time.Sleep(pause)
+			c.Timed(c.Leader, simcluster.Write)
+			assert.Regexp(t, "^The cluster serves", reportOf(t, c, 1).Summary.Text)
+		})
+	}
+}
+
 func TestNoOtherNodeMayBeRemovedRightAfterAFailure(t *testing.T) {
 	afterEachFailure(t, func(t *testing.T, c *simcluster.Cluster) {
 		_, err := c.Send(c.Leader, simcluster.Request{Method: "DELETE", Path: "/v1/members/node2"})
