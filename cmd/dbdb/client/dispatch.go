@@ -15,7 +15,7 @@ import (
 // CommandAt returns the index of the command's name in args. Shared flags may precede the name, as in "dbdb --http
 // node1:8221 get x". If there is no command, as when a node starts, CommandAt returns len(args).
 func CommandAt(args []string) int {
-	specs := sharedFlags()
+	specs := new(client).sharedFlags()
 	at := 0
 	for at < len(args) && strings.HasPrefix(args[at], "-") {
 		name, _, hasValue := strings.Cut(strings.TrimLeft(args[at], "-"), "=")
@@ -30,15 +30,12 @@ func CommandAt(args []string) int {
 	return min(at, len(args))
 }
 
-func sharedFlags() []cli.Flag {
-	var c client
+func (c *client) sharedFlags() []cli.Flag {
 	return append(c.connectionFlags(), c.formatFlags(textOrJSON)...)
 }
 
-// Run finds the command and runs it.
-//
-// It writes the command's reply at once, up to the 64 KiB that a pipe holds. Otherwise a reader such as grep -q
-// could exit between two writes, and SIGPIPE would end the command.
+// Run finds the command and runs it. It writes the command's reply at once, up to the 64 KiB that a pipe holds.
+// Otherwise a reader such as grep -q could exit between two writes, and SIGPIPE would end the command.
 func (p Program) Run(ctx context.Context, args []string, env cli.Environment, s cli.Streams) error {
 	c := &client{program: p, Streams: s, unbuffered: s.Out}
 	cmd, rest, err := c.find(args)
@@ -68,7 +65,7 @@ func (c *client) find(args []string) (Command, []string, error) {
 		names = append(names, cmd.Name)
 	}
 	// The unknown word may be the value of a flag that follows a flag without its value.
-	if _, _, err := cli.Parse(append(sharedFlags(), c.program.Node...), flags, cli.NoWords); err != nil {
+	if _, _, err := cli.Parse(append(c.sharedFlags(), c.program.Node...), flags, cli.NoWords); err != nil {
 		return Command{}, nil, cli.Misuse(cli.HelpHint, "%v", err)
 	}
 	return Command{}, nil, cli.Misuse(cli.HelpHint, "unknown command %q: the commands are %s", args[0], strings.Join(names, ", "))
@@ -89,7 +86,8 @@ func (c *client) start(ctx context.Context, cmd Command, args []string, env cli.
 		return misuse(err)
 	}
 	if wantsHelp { // Help needs neither the arguments nor a valid environment.
-		return c.printHelp(cmd, specs)
+		c.printHelp(cmd, specs)
+		return nil
 	}
 	if err := cli.ParseEnv(specs, given, env); err != nil {
 		return misuse(err)
