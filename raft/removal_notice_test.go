@@ -348,6 +348,18 @@ func TestWasMemberIsFalseForAServerRemovedWhileDown(t *testing.T) {
 	require.False(t, s.Status().WasMember)
 }
 
+// A deposed leader adds the server again, but can never commit that. The server must still ask to rejoin.
+func TestWasMemberIsFalseIfOnlyAnUncommittedEntryAddsTheServer(t *testing.T) {
+	s := setup{voters: 3, logTerms: []Term{1}}.start(t)
+	s.HandleAppendEntries(committedRemovalOfN1())
+
+	s.HandleAppendEntries(configurationRequest{term: 1, prevIndex: 2, prevTerm: 1, commit: 2, config: members(3)}.args())
+	require.False(t, s.Status().WasMember)
+
+	s.HandleAppendEntries(committingHeartbeat{index: 3, term: 1}.args())
+	require.True(t, s.Status().WasMember)
+}
+
 func TestWasMemberStaysTrueForAServerRemovedWhileRunning(t *testing.T) {
 	s := setup{voters: 3, logTerms: []Term{1}}.start(t)
 	s.HandleAppendEntries(committingHeartbeat{index: 1, term: 1}.args())

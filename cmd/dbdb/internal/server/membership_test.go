@@ -67,6 +67,7 @@ func TestStopDuringRejoinIsNotAnError(t *testing.T) {
 			return nil, io.EOF
 		}
 		s := unstarted(cfg.withDefaults())
+		s.restarted = true
 		removed := &stubBackend{info: threeVoters()}
 		removed.info.RemovedAt = 17 // Any index but 0 means that the node was removed.
 
