@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"dbdb/tests/partition/cluster"
 	"dbdb/tests/partition/history"
@@ -51,8 +52,8 @@ func describeCrash(output string, exit *os.ProcessState) history.Violation {
 	return v
 }
 
-// faultLine matches the line with which a fault begins in a node's log, and captures the fault's name.
-var faultLine = regexp.MustCompile(`FAULT: begin of: ([^"]*)`)
+// faultLine matches the line with which a fault begins in a node's log, and captures its time and the fault's name.
+var faultLine = regexp.MustCompile(`time=(\S+) .*FAULT: begin of: ([^"]*)`)
 
 // reconstruct fills in what the missing result file would have said. wholeWorld is the configuration that the seed has
 // drawn, and violations are those that the child announced before it crashed.
@@ -63,7 +64,10 @@ func (t *trial) reconstruct(wholeWorld cluster.World, violations []history.Viola
 	// The flag -only may have reduced the world. The child has announced each part that it kept.
 	wasKept := func(part string) bool { return slices.Contains(t.parts, part) }
 	t.World = reduceWorld(wholeWorld, wasKept).Setup()
+	startOfRun := time.Date(2000, time.January, 1, 0, 0, 0, 0, time.UTC) // Every bubble of synctest begins then.
 	for _, match := range faultLine.FindAllStringSubmatch(output, -1) {
-		t.Faults = append(t.Faults, history.Span{Name: match[1]})
+		loggedAt, _ := time.Parse(time.RFC3339, match[1])
+		begin := loggedAt.Sub(startOfRun)
+		t.Faults = append(t.Faults, history.Span{Name: match[2], From: begin, To: begin})
 	}
 }

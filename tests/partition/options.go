@@ -28,6 +28,7 @@ type options struct {
 	// These options change what a seed does.
 	nodes         int    // the size of the cluster
 	faults        string // text that a fault's name must contain
+	strikes       bool   // whether every seed is a strike seed
 	until         string // the only guarantee whose violation ends the campaign
 	only          string // the parts of the seed to keep, separated by commas: see parts.go
 	timing        uint64 // the choice of an order in which goroutines run
@@ -55,6 +56,9 @@ func (o options) seedFlags() (flags []string) {
 	}
 	addNumber("nodes", uint64(o.nodes))
 	add("faults", o.faults)
+	if o.strikes {
+		flags = append(flags, "-strikes")
+	}
 	add("until", o.until)
 	add("only", o.only)
 	addNumber("timing", o.timing)
@@ -66,6 +70,9 @@ func (o options) seedFlags() (flags []string) {
 // small data structures inside dbdb, but it gets them only in a build by package simruntime.
 func (o options) drawWorld(seed uint64) cluster.World {
 	w := cluster.DrawWorld(seed)
+	if o.strikes {
+		w = cluster.DrawStrikeWorld(seed)
+	}
 	w.Nodes = cmp.Or(o.nodes, w.Nodes)
 	w.Interrupts = w.Interrupts && hasSeededRuntime()
 	canShrinkStructures := cluster.ShrinkStructures != nil

@@ -17,7 +17,7 @@ import (
 // The name of a part begins with its kind.
 const (
 	faultPrefix = "fault:" // fault:2 is the seed's second fault.
-	stepPrefix  = "step:"  // step:2.1 is the first step of that fault, if it is a storm of overlapping faults.
+	stepPrefix  = "step:"  // step:2.1 is that fault's first step: a step of a storm, or a chain of strikes.
 	loadPrefix  = "load:"  // load:locks is a workload.
 	worldPrefix = "world:" // world:tls is a feature of the seed's world, which is its configuration.
 
@@ -63,7 +63,7 @@ func (o options) onlySites() (parts []string) {
 	return parts
 }
 
-// numberedPart matches the name of a fault, of a storm's step, or of a site.
+// numberedPart matches the name of a fault, of a step, or of a site.
 var numberedPart = regexp.MustCompile(
 	fmt.Sprintf(`^(fault:[0-%d]|step:[\d.]+|site:\d+|line:\S+\.go:\d+)$`, nemesis.FaultsPerSeed))
 

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"dbdb/raft"
@@ -23,10 +24,17 @@ const (
 )
 
 // DrawWorld returns the world of a seed.
-func DrawWorld(seed uint64) World {
+func DrawWorld(seed uint64) World { return drawWorldFor(purposes[seed%WorldsPerRound], seed) }
+
+// DrawStrikeWorld is like DrawWorld, but makes every seed a strike seed.
+func DrawStrikeWorld(seed uint64) World { return drawWorldFor(strike, seed) }
+
+func drawWorldFor(p purpose, seed uint64) World {
 	rng := Stream(seed, worldStream)
 	w := drawOrdinaryWorld(rng)
-	switch purposes[seed%WorldsPerRound] {
+	switch p {
+	case strike:
+		w.prepareForStrikes()
 	case runSlowly:
 		w.makeSlow(rng)
 	case measureLatency:
@@ -59,16 +67,17 @@ const (
 	measureLatency                 // Only links and disks delay a request.
 	fillLimits                     // Bursts of requests overload the nodes.
 	fillSmallLimits                // Bursts overload nodes that have little memory.
+	strike                         // All faults are strikes, and the load is light.
 )
 
 // WorldsPerRound is the number of consecutive seeds that together have worlds of every purpose.
-const WorldsPerRound = 8
+const WorldsPerRound = 10
 
 // purposes is the order in which seeds get their purposes. The seeds take turns, instead of drawing a purpose, so that
 // even a short campaign has every purpose.
 var purposes = [WorldsPerRound]purpose{
-	runSlowly, ordinary, measureLatency, fillSmallLimits,
-	ordinary, ordinary, measureLatency, fillLimits,
+	runSlowly, ordinary, measureLatency, fillSmallLimits, strike,
+	ordinary, ordinary, measureLatency, fillLimits, strike,
 }
 
 // drawOrdinaryWorld draws the settings with which every world begins, before its purpose overrides some of them.
@@ -141,6 +150,16 @@ func (w *World) makeSlow(rng *rand.Rand) {
 	// or with the large values that fill a quota, almost every write would need a new segment.
 	w.SnapshotBytes = 128 * kib
 	w.Quota = useDefault
+}
+
+// prepareForStrikes lightens the load. A strike then costs little CPU time, and few further writes can repair a node
+// before its damage shows.
+func (w *World) prepareForStrikes() {
+	w.OnlyStrikes = true
+	w.Interrupts, w.TLS, w.StormAtStart = false, false, false
+	w.Quota = useDefault
+	// The workload for TTLs stays, because a leader proposes expiries even while no client writes.
+	w.DisabledWorkloads = slices.DeleteFunc(slices.Clone(OptionalWorkloads), func(g string) bool { return g == history.TTLs })
 }
 
 // prepareToMeasureLatency removes whatever would delay a request, apart from the links and disks.

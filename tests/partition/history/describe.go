@@ -3,7 +3,7 @@ package history
 import (
 	"cmp"
 	"fmt"
-	"strings"
+	"slices"
 	"time"
 
 	"dbdb/tests/verdict"
@@ -33,8 +33,8 @@ func (r Result) Title() string {
 	}
 }
 
-// Circumstances returns the line that introduces the first violation, which must exist. A run in virtual time is short,
-// so the line lists all faults until the violation. A run on real processes has too many faults, so the line names only
+// Circumstances returns the text that introduces the first violation, which must exist. A run in virtual time is short,
+// so the text lists all faults until the violation. A run on real processes has too many faults, so the text names only
 // the fault at the time of the violation.
 func (r Result) Circumstances() string {
 	at := r.Violations[0].At
@@ -44,13 +44,14 @@ func (r Result) Circumstances() string {
 	if r.Backend != VirtualBackend {
 		return "Fault at that time: " + r.FaultAt(at)
 	}
-	var names []string
-	for _, fault := range r.Faults {
+	var lines string
+	byBegin := func(a, b Span) int { return cmp.Compare(a.From, b.From) }
+	for _, fault := range slices.SortedStableFunc(slices.Values(r.Faults), byBegin) {
 		if fault.From <= at {
-			names = append(names, fault.Name)
+			lines += fmt.Sprintf("\n%8.3f  %s", fault.From.Seconds(), fault.Name)
 		}
 	}
-	return "Faults until then: " + cmp.Or(strings.Join(names, "; "), "none")
+	return "Faults until then:" + cmp.Or(lines, " none")
 }
 
 // FaultAt names the fault that was active at the given time. Between faults, it says how long before that time the

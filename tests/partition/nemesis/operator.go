@@ -55,6 +55,13 @@ func (n *Nemesis) transferLeadership(via, successor int) {
 	n.operator.Send(http.MethodPost, "/v1/leader/transfer?to="+history.NodeName(successor), "")
 }
 
+// sendInBackground sends an operator's request to a node, and does not wait for the response.
+func (n *Nemesis) sendInBackground(node int, method, path string) {
+	n.note(node, "the operator sends "+method+" "+path)
+	operator := n.NewHTTPClient(noGuarantee, "operator", node, operatorTimeout)
+	n.backgroundRequests.Go(func() { operator.Send(method, path, "") })
+}
+
 // newGoClient returns a Go client that tries the given node first. The client has none of the handicaps that a world may
 // give the workloads' clients: it knows all nodes, retries for the usual time, and has a token that no fault revokes.
 func (n *Nemesis) newGoClient(first int) *client.Client {

@@ -5,51 +5,23 @@ package nemesis
 // enough for storms.
 
 import (
-	"fmt"
 	"net/http"
 	"time"
 
 	"dbdb/tests/partition/cluster"
-	"dbdb/tests/partition/history"
-	"dbdb/tests/partition/run"
 	"dbdb/tests/simdisk"
 )
 
 // storm is a storm in progress.
-type storm struct {
-	*Nemesis
-	removable int // the member that the storm may remove from the cluster, or noNode
-}
-
-// noNode tells a storm to remove no member.
-const noNode = -1
+type storm struct{ *Nemesis }
 
 // stormStep is one fault or repair. It gets all nodes in random order, with its victim first.
 type stormStep func(s storm, order []int)
 
-func stormWithoutRemovals(n *Nemesis, _ []int) { n.storm(noNode) }
-
-// stormWithRemovals is a storm that also removes the victim from the cluster now and then. The victim rejoins whenever
-// it restarts, and must be a voter again in the end.
-func stormWithRemovals(n *Nemesis, order []int) {
-	victim, others := order[0], order[1:]
-	n.set(victim, runningButUnreliable)
-	n.storm(victim)
-	n.healLinks()
-	n.setAll(others, healthy)
-
-	// The victim stays down until no removal is in flight, so that it rejoins for good.
-	n.set(victim, downAndUnreliable)
-	const margin = 3 * time.Second
-	n.Sleep(run.NodeTimeout + margin)
-	n.set(victim, runningButUnreliable)
-	n.awaitRecovery()
-}
-
 // storm takes a random number of random steps. It leaves the last faults in place.
-func (n *Nemesis) storm(removable int) {
+func (n *Nemesis) storm() {
 	const fewestSteps, mostSteps = 5, 24
-	s := storm{Nemesis: n, removable: removable}
+	s := storm{n}
 	// A step that is listed several times is drawn more often.
 	steps := []stormStep{
 		storm.cutLinks, storm.cutLinks,
@@ -57,14 +29,9 @@ func (n *Nemesis) storm(removable int) {
 		storm.resetConnections, storm.requestTransfer,
 		storm.repairLinks, storm.repairNodes, storm.repairNodes, storm.repairNodes,
 	}
-	if removable != noNode {
-		steps = append(steps, storm.removeMember, storm.removeMember, storm.restartMember)
-	}
 	stepCount := fewestSteps + n.rand.IntN(mostSteps-fewestSteps+1)
-	for k := range stepCount {
-		// Shrinking can leave a step out by this name. Each step has its own generator, so the others stay the same.
-		part := fmt.Sprintf("step:%d.%d", n.faultNumber, k+1)
-		n.rand = cluster.PartStream(n.Seed, part)
+	for range stepCount {
+		part := n.beginStep()
 		order, pause := s.drawOrderAndPause()
 		if n.Ctx.Err() == nil && n.includes(part) {
 			step := cluster.OneOf(n.rand, steps...)
@@ -97,7 +64,7 @@ func (s storm) cutLinks(order []int) { s.partitionAtRandom(order) }
 
 func (s storm) kill(order []int) {
 	victim := order[0]
-	s.change(victim, nodeState{down: true})
+	s.set(victim, nodeState{down: true})
 }
 
 func (s storm) pause(order []int) {
@@ -105,7 +72,7 @@ func (s storm) pause(order []int) {
 	state := s.states[victim]
 	if !state.down {
 		state.paused = true
-		s.change(victim, state)
+		s.set(victim, state)
 	}
 }
 
@@ -114,7 +81,7 @@ func (s storm) hangDisk(order []int) {
 	state := s.states[victim]
 	if !state.down {
 		state.hung = true
-		s.change(victim, state)
+		s.set(victim, state)
 	}
 }
 
@@ -126,12 +93,12 @@ func (s storm) failDisk(order []int) {
 		return
 	}
 	op := cluster.OneOf(s.rand, simdisk.OpWrite, simdisk.OpAllocate, simdisk.OpSync)
-	s.change(victim, runningButUnreliable)
+	s.set(victim, runningButUnreliable)
 	successesFirst := s.rand.IntN(3) // Up to two such operations still succeed.
 	s.Virtual.Nodes[victim].Disk.FailLater(op, successesFirst, cluster.ErrInjected)
 	s.note(victim, "the disk will fail an operation: "+op.String())
 	s.Sleep(200 * time.Millisecond) // The victim probably meets the failure meanwhile.
-	s.change(victim, nodeState{down: true})
+	s.set(victim, nodeState{down: true})
 }
 
 func (s storm) stop(order []int) {
@@ -150,7 +117,7 @@ func (s storm) resetConnections(order []int) {
 
 func (s storm) requestTransfer(order []int) {
 	via := order[0]
-	s.request(via, http.MethodPost, "/v1/leader/transfer")
+	s.sendInBackground(via, http.MethodPost, "/v1/leader/transfer")
 }
 
 func (s storm) repairLinks([]int) { s.healLinks() }
@@ -160,42 +127,13 @@ func (s storm) repairNodes(order []int) {
 	count := 1 + s.rand.IntN(s.Size)
 	for _, node := range order[:count] {
 		if !s.isWorking(node) {
-			s.change(node, healthy)
+			s.set(node, healthy)
 		}
 	}
-}
-
-func (s storm) removeMember(order []int) {
-	via := order[0]
-	s.request(via, http.MethodDelete, "/v1/members/"+history.NodeName(s.removable))
-}
-
-// restartMember restarts the removable member, which makes it rejoin if it has been removed.
-func (s storm) restartMember([]int) {
-	s.change(s.removable, nodeState{down: true})
-	s.change(s.removable, healthy)
-}
-
-// --- Helpers of the steps ---
-
-// change sets a node's state. The removable member always stays unreliable: it may have been removed, so the checkers
-// must not count it towards a majority.
-func (s storm) change(node int, to nodeState) {
-	if node == s.removable {
-		to.unreliable = true
-	}
-	s.set(node, to)
 }
 
 // isWorking reports whether a node runs, and can use its disk.
 func (s storm) isWorking(node int) bool {
 	state := s.states[node]
 	return !state.down && !state.paused && !state.hung
-}
-
-// request sends an operator's request to a node, and does not wait for the response.
-func (s storm) request(node int, method, path string) {
-	s.note(node, "the operator sends "+method+" "+path)
-	operator := s.NewHTTPClient(noGuarantee, "operator", node, operatorTimeout)
-	s.stormRequests.Go(func() { operator.Send(method, path, "") })
 }
