@@ -158,17 +158,11 @@ func (s *schedule) play() *sim.Failure {
 			s.beginPhase()
 		}
 		s.do(s.nextCommand())
-		if s.failed() || s.isOutOfChoices() {
+		if s.failed() {
 			break
 		}
 	}
 	return s.end(WithRecovery)
-}
-
-// isOutOfChoices reports whether the choices come from a fuzzer's input, and that input is used up.
-func (s *schedule) isOutOfChoices() bool {
-	input, isFinite := s.random.(interface{ isExhausted() bool })
-	return isFinite && input.isExhausted()
 }
 
 // do appends a command to the script and executes it. A command without effect is a bug in the generator.
