@@ -48,6 +48,19 @@ func TestCampaignGoesOnUntilAWrongResultAndShowsTheGravest(t *testing.T) {
 	assert.True(t, c.isOver())
 }
 
+func TestRetriesAreBlamedOnlyIfSomeSeedAppliedAWriteTwice(t *testing.T) {
+	lostWrite := failedSeed(1, verdict.WrongResult, history.ExactlyOnce)
+	repeatedWrite := failedSeed(2, verdict.WrongResult, history.ExactlyOnce)
+	repeatedWrite.AppliedTwice = true
+	sum := newTotals()
+
+	sum.add(lostWrite)
+	assert.Empty(t, sum.attachTo(lostWrite.Result).Hint())
+
+	sum.add(repeatedWrite)
+	assert.Contains(t, sum.attachTo(lostWrite.Result).Hint(), "applied twice")
+}
+
 func TestCampaignThatGoesOnAnnouncesOnlyTheFirstOfEqualFailures(t *testing.T) {
 	var progress strings.Builder
 	c := longCampaign(options{})

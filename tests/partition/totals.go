@@ -19,6 +19,8 @@ type totals struct {
 	checked  map[string]int          // the number of checks of each guarantee
 	reached  map[history.Limit]bool  // the limits of dbdb that some burst of requests has reached
 
+	appliedTwice bool // whether any seed has seen a write applied twice
+
 	// These flags show whether a fault or an interrupt that the user has selected has happened in any seed.
 	hasInjectedFault bool
 	hasInterrupted   bool
@@ -50,6 +52,7 @@ func (sum *totals) add(t trial) {
 func (sum *totals) addVerdict(t trial) {
 	sum.tally.Add(t.Finding())
 	sum.tally.HasHung = sum.tally.HasHung || t.hasHung()
+	sum.appliedTwice = sum.appliedTwice || t.AppliedTwice
 	for _, v := range t.Violations {
 		earlier, isKnown := sum.violated[v.Guarantee]
 		if !isKnown || v.Kind.IsGraverThan(earlier) {
@@ -71,6 +74,7 @@ func (sum *totals) replaceVerdict(t trial) {
 func (sum *totals) attachTo(r history.Result) history.Result {
 	r.Campaign = sum.tally
 	r.Violated = sum.violated
+	r.AppliedTwice = sum.appliedTwice
 	r.Checked = sum.checked
 	r.Reached = sum.reached
 	return r

@@ -84,7 +84,7 @@ func (r Result) Hint() string {
 	switch {
 	case r.hasWrongResult(Replicas):
 		return replicasHint + question
-	case r.hasWrongResult(ExactlyOnce):
+	case r.hasWrongResult(ExactlyOnce) && r.AppliedTwice: // A lost write also violates exactly-once.
 		return retryHint + question
 	default:
 		return ""

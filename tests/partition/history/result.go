@@ -41,6 +41,8 @@ type Result struct {
 	NodeStates []string
 	// Race is set if the failure depends on a goroutine being interrupted at a certain line.
 	Race *Race
+	// AppliedTwice is set if a write was seen to be applied twice. For a campaign, that may have been in any run.
+	AppliedTwice bool
 	// Hash covers all that the virtual network delivered, and when. Equal hashes show that a run has repeated exactly.
 	Hash string
 

@@ -78,7 +78,7 @@ func TestSlowRunFailsButJudgesTheOtherGuarantees(t *testing.T) {
 // A state machine that is not deterministic shows as replicas that differ, or as a write that is applied twice.
 func TestOnlySymptomsOfNondeterminismGetAHint(t *testing.T) {
 	hintAfter := func(guarantee string, kind verdict.Kind) string {
-		r := Result{Violations: []Violation{{Guarantee: guarantee, Kind: kind}}}
+		r := Result{Violations: []Violation{{Guarantee: guarantee, Kind: kind}}, AppliedTwice: true}
 		return r.Hint()
 	}
 	const advice = ".*not deterministic.*range over a map"

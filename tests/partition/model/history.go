@@ -13,6 +13,8 @@ import (
 type History struct {
 	// IsComplete is set once no more writes will begin. Clients wait for it before their final checks.
 	IsComplete atomic.Bool
+	// AppliedTwice is set once a client or Check has seen one write at two log indexes, or with two results.
+	AppliedTwice atomic.Bool
 
 	mu     sync.Mutex // protects writes and views
 	writes []*Write

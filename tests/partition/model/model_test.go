@@ -102,10 +102,12 @@ func TestModelRejectsInvalidHistories(t *testing.T) {
 	}
 	for _, tc := range tests {
 		t.Run(tc.name, func(t *testing.T) {
-			violations := parseHistory(tc.history).Check()
+			h := parseHistory(tc.history)
+			violations := h.Check()
 
 			require.Len(t, violations, 1)
 			assert.Contains(t, violations[0].Summary, tc.wantInSummary)
+			assert.Equal(t, tc.wantInSummary == "twice", h.AppliedTwice.Load())
 		})
 	}
 }

@@ -34,7 +34,7 @@ func (m *model) rebuildLog(h *History) map[uint64]*Write {
 			// The empty value is not unique, and a missing key has no write's index.
 			identifiesWrite := w != nil && e.Value != "" && e.Index != 0
 			if identifiesWrite && e.Index != w.Index {
-				m.learnOrRejectIndex(log, w, r, e)
+				m.learnOrRejectIndex(h, log, w, r, e)
 			}
 		}
 	}
@@ -44,7 +44,7 @@ func (m *model) rebuildLog(h *History) map[uint64]*Write {
 // learnOrRejectIndex handles a read r that shows the value of the write w, at an index that w is not known to have. If
 // the write's index was unknown, the write enters the log. If the write has failed or has another index, then the write
 // or the read is wrong.
-func (m *model) learnOrRejectIndex(log map[uint64]*Write, w *Write, r *Read, shown Entry) {
+func (m *model) learnOrRejectIndex(h *History, log map[uint64]*Write, w *Write, r *Read, shown Entry) {
 	switch {
 	case w.Outcome == history.Failed:
 		m.found.Add(history.Violation{
@@ -58,6 +58,7 @@ func (m *model) learnOrRejectIndex(log map[uint64]*Write, w *Write, r *Read, sho
 		w.Index = shown.Index
 		m.addToLog(log, w)
 	case log[shown.Index] == nil:
+		h.AppliedTwice.Store(true)
 		summary := "a write was applied twice, or reported with a wrong index"
 		m.violate(w.Guarantee, summary, w.Describe(shown.Key), r.Describe(shown.Key))
 	default:

@@ -97,11 +97,12 @@ func TestViolationPrecedesAPanicAndASuspectedRace(t *testing.T) {
 	assert.Regexp(t, `</h1>\n.*Verdict: wrong result(?s:.*)two holders`+markup+race+`.*kvstore.AwaitTurn`, pageOf(t, r))
 }
 
-// The campaign has violated exactly-once, which earns a hint about maps. The shrunk run violates only watches.
+// The campaign has applied a write twice, which earns a hint about maps. The shrunk run violates only watches.
 func TestHintOutlivesTheViolationThatShrinkingHasLeftOut(t *testing.T) {
 	shrunk := history.Result{
-		Violations: []history.Violation{{Guarantee: history.Watches, Kind: verdict.WrongResult}},
-		Violated:   map[string]verdict.Kind{history.ExactlyOnce: verdict.WrongResult},
+		Violations:   []history.Violation{{Guarantee: history.Watches, Kind: verdict.WrongResult}},
+		Violated:     map[string]verdict.Kind{history.ExactlyOnce: verdict.WrongResult},
+		AppliedTwice: true,
 	}
 
 	for _, text := range bothForms(t, shrunk) {

@@ -21,6 +21,7 @@ func (r *Run) Finish() history.Result {
 	reported := result.Violations
 	slices.SortFunc(reported, func(a, b history.Violation) int { return cmp.Compare(rank(a), rank(b)) })
 	result.Violations = r.Recorded.Check()
+	result.AppliedTwice = r.Recorded.AppliedTwice.Load()
 	for _, v := range reported {
 		result.Add(v)
 	}

@@ -104,6 +104,7 @@ func (w *keyedWrite) sendAndCheck(c *run.HTTPClient) {
 	case w.first.Status == noResponse:
 		w.first = resp
 	case resp.Status != w.first.Status || index != w.first.Header.Get("Dbdb-Index"):
+		c.Recorded.AppliedTwice.Store(true)
 		summary := "two copies of a keyed write got different results"
 		c.Violate(verdict.WrongResult, history.ExactlyOnce, summary, w.first.Op, resp.Op)
 	}
