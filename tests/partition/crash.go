@@ -52,8 +52,9 @@ func describeCrash(output string, exit *os.ProcessState) history.Violation {
 	return v
 }
 
-// faultLine matches the line with which a fault begins in a node's log, and captures its time and the fault's name.
-var faultLine = regexp.MustCompile(`time=(\S+) .*FAULT: begin of: ([^"]*)`)
+// faultLine matches the line with which a fault begins or ends in a node's log. It captures the time, "begin" or "end",
+// and the fault's name.
+var faultLine = regexp.MustCompile(`time=(\S+) .*FAULT: (begin|end) of: ([^"]*)`)
 
 // reconstruct fills in what the missing result file would have said. wholeWorld is the configuration that the seed has
 // drawn, and violations are those that the child announced before it crashed.
@@ -64,10 +65,26 @@ func (t *trial) reconstruct(wholeWorld cluster.World, violations []history.Viola
 	// The flag -only may have reduced the world. The child has announced each part that it kept.
 	wasKept := func(part string) bool { return slices.Contains(t.parts, part) }
 	t.World = reduceWorld(wholeWorld, wasKept).Setup()
+	t.Faults = faultsInLog(output)
+}
+
+// faultsInLog returns the faults that a child has logged. A fault without an end lasts until the last of those lines.
+func faultsInLog(output string) (faults []history.Span) {
 	startOfRun := time.Date(2000, time.January, 1, 0, 0, 0, 0, time.UTC) // Every bubble of synctest begins then.
+	ongoing := map[string]int{}                                          // the index in faults, by name
 	for _, match := range faultLine.FindAllStringSubmatch(output, -1) {
 		loggedAt, _ := time.Parse(time.RFC3339, match[1])
-		begin := loggedAt.Sub(startOfRun)
-		t.Faults = append(t.Faults, history.Span{Name: match[2], From: begin, To: begin})
+		at, name := loggedAt.Sub(startOfRun), match[3]
+		if match[2] == "begin" {
+			ongoing[name] = len(faults)
+			faults = append(faults, history.Span{Name: name, From: at})
+		}
+		for _, k := range ongoing {
+			faults[k].To = at
+		}
+		if match[2] == "end" {
+			delete(ongoing, name)
+		}
 	}
+	return faults
 }

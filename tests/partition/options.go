@@ -69,10 +69,7 @@ func (o options) seedFlags() (flags []string) {
 // drawWorld returns the configuration of a virtual seed, before -only reduces it. A seed may ask for interrupts, or for
 // small data structures inside dbdb, but it gets them only in a build by package simruntime.
 func (o options) drawWorld(seed uint64) cluster.World {
-	w := cluster.DrawWorld(seed)
-	if o.strikes {
-		w = cluster.DrawStrikeWorld(seed)
-	}
+	w := cluster.DrawWorld(seed, o.strikes)
 	w.Nodes = cmp.Or(o.nodes, w.Nodes)
 	w.Interrupts = w.Interrupts && hasSeededRuntime()
 	canShrinkStructures := cluster.ShrinkStructures != nil

@@ -23,15 +23,14 @@ const (
 	useDefault = 0 // leaves a setting of the servers at dbdb's default
 )
 
-// DrawWorld returns the world of a seed.
-func DrawWorld(seed uint64) World { return drawWorldFor(purposes[seed%WorldsPerRound], seed) }
-
-// DrawStrikeWorld is like DrawWorld, but makes every seed a strike seed.
-func DrawStrikeWorld(seed uint64) World { return drawWorldFor(strike, seed) }
-
-func drawWorldFor(p purpose, seed uint64) World {
+// DrawWorld returns the world of a seed. With onlyStrikes, every seed is a strike seed.
+func DrawWorld(seed uint64, onlyStrikes bool) World {
 	rng := Stream(seed, worldStream)
 	w := drawOrdinaryWorld(rng)
+	p := purposes[seed%WorldsPerRound]
+	if onlyStrikes {
+		p = strike
+	}
 	switch p {
 	case strike:
 		w.prepareForStrikes()

@@ -48,7 +48,7 @@ func (r Result) Circumstances() string {
 	byBegin := func(a, b Span) int { return cmp.Compare(a.From, b.From) }
 	for _, fault := range slices.SortedStableFunc(slices.Values(r.Faults), byBegin) {
 		if fault.From <= at {
-			lines += fmt.Sprintf("\n%8.3f  %s", fault.From.Seconds(), fault.Name)
+			lines += fmt.Sprintf("\n%8.3f to %8.3f  %s", fault.From.Seconds(), fault.To.Seconds(), fault.Name)
 		}
 	}
 	return "Faults until then:" + cmp.Or(lines, " none")

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strings"
 
+	"dbdb/tests/partition/cluster"
 	"dbdb/tests/partition/history"
 	"dbdb/tests/partition/model"
 	"dbdb/tests/partition/run"
@@ -22,9 +23,9 @@ func overflowInSomeSeeds(env *run.Env, writer user, gen *generator) {
 	if !env.World.TakesHeavyLoad() {
 		return
 	}
-	// One seed in 32 overflows the change buffer, and one in 8 a page. No seed does both.
-	overflowsChangeBuffer := env.Seed%32 == 30
-	overflowsPage := env.Seed%8 == 1
+	// One seed in four rounds overflows the change buffer, and one seed of each round a page. No seed does both.
+	overflowsChangeBuffer := env.Seed%(4*cluster.WorldsPerRound) == 37
+	overflowsPage := env.Seed%cluster.WorldsPerRound == 1
 	if overflowsChangeBuffer {
 		c := env.NewHTTPClient(history.Watches, "late watcher", firstNode, run.NodeTimeout)
 		overflowChangeBuffer(c, writer, gen)
