@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -20,8 +21,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// beginCourse enters a copy of the project in which a student has left the first exercise empty.
-func beginCourse(t *testing.T) {
+// enterCopyOfProject enters a copy in which the playground and the course can be compiled.
+func enterCopyOfProject(t *testing.T) {
 	dir := t.TempDir()
 	for _, folder := range []string{"raft", "rpc", "kvstore", "httpapi", "tests"} {
 		require.NoError(t, os.CopyFS(filepath.Join(dir, folder), os.DirFS(folder)))
@@ -32,6 +33,11 @@ func beginCourse(t *testing.T) {
 		require.NoError(t, write(text, dir, file))
 	}
 	t.Chdir(dir)
+}
+
+// beginCourse enters a copy of the project in which a student has left the first exercise empty.
+func beginCourse(t *testing.T) {
+	enterCopyOfProject(t)
 	rules, err := os.ReadFile("raft/rules.go")
 	require.NoError(t, err)
 	require.NoError(t, write([]byte(mutant.Disable(string(rules), "observeTerm")), "raft/rules.go"))
@@ -96,12 +102,38 @@ func TestMakePlaygroundIgnoresAnExerciseThatDoesNotCompile(t *testing.T) {
 	assert.Equal(t, elections, scripts[len(scripts)-len(elections):], "the replay is that of the shipped code")
 }
 
-func TestOwnFunctionsNeedACourse(t *testing.T) {
-	if len(mutant.StudentFiles("../../..")) > 0 {
-		t.Skip("a course is in progress")
+func TestOwnLinkOnUneditedCodeIsExplained(t *testing.T) {
+	own, err := exec.Command("go", "run", "-C", "../../..", "./tests/study/learn", "-own").Output()
+	require.NoError(t, err)
+	if len(own) > 0 {
+		t.Skip("the code has a student's functions")
 	}
 	response := request(t, http.MethodPost, "/play?core=own", "cluster 3")
-	assert.Contains(t, response.Body.String(), "no course is in progress: run make learn")
+	assert.Contains(t, response.Body.String(), "this link runs on your own functions, but you have none")
+}
+
+func TestTheLinkAfterADirectEditPlaysOnThatEdit(t *testing.T) {
+	if testing.Short() || len(mutant.StudentFiles("../../..")) > 0 {
+		t.Skip("edits the shipped code in a copy, and runs make partition there")
+	}
+	v := visit(t, serveHere(t)) // This skips the test before the project is copied.
+	enterCopyOfProject(t)
+	applyByHand(t, "figure-8")
+	t.Setenv("GOFLAGS", "-trimpath -buildvcs=false") // The copy then shares the build cache with the cores.
+
+	report, err := exec.Command("make", "partition").CombinedOutput()
+	require.Error(t, err)
+	assert.NotContains(t, string(report), "course")
+	link := regexp.MustCompile(`playground -open '(#.*)'`).FindStringSubmatch(string(report))
+	require.NotNil(t, link, "%s", report)
+
+	server := httptest.NewServer(newServer(snapshotSources(), shippedCore))
+	t.Cleanup(server.Close)
+	v.Visit(server.URL + "/" + link[1])
+	v.await()
+	require.Contains(t, v.Text("[data-server=n1]"), "leader")
+	v.click("#on")
+	assert.Contains(t, v.Text("#telling"), "Leader Completeness")
 }
 
 func TestTheCodePaneSpoilsNoExercise(t *testing.T) {
