@@ -102,7 +102,11 @@ func (g Grader) fail(grade *Grade, finding *rig.Finding, err error) {
 		return
 	}
 	grade.finding = finding
-	grade.Message = display.Finding(finding, g.Book.Course, g.Book.ChapterReached())
+	chapterReached := g.Book.ChapterReached()
+	if len(g.Book.Own) == 0 { // A direct edit is no course, so the message must not speak of later chapters.
+		chapterReached = len(g.Book.Course.Chapters)
+	}
+	grade.Message = display.Finding(finding, g.Book.Course, chapterReached)
 	if finding.Script != nil {
 		grade.Playground = display.PlaygroundAddress(finding)
 	}

@@ -65,7 +65,7 @@ func PrintJSON(out io.Writer, grades []*Grade) error {
 // SubmitTally hands the grades to make partition. It submits nothing if a solution does not compile, ends the process
 // or never returns, because no cluster can run on it.
 func SubmitTally(grades []*Grade) error {
-	tally := verdict.Tally{Unit: "functions of the course"}
+	tally := verdict.Tally{Unit: "changed functions"}
 	for _, g := range grades {
 		found := &verdict.Finding{Kind: verdict.Different, Summary: g.Exercise + " differs from its specification", Rerun: "make learn CHECK=1"}
 		switch {
