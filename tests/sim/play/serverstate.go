@@ -38,7 +38,9 @@ func majorityOf(n sim.ServerState) int { return len(n.Voters)/2 + 1 }
 
 // knownCopies lists the voters' copies of entry i that a leader knows to be on disk.
 func knownCopies(leader sim.ServerState, i raft.Index) (copies []EntryRef) {
-	if leader.Voter && raft.Index(len(leader.Disk.Log)) >= i {
+	disk := leader.Disk.Log
+	isOnOwnDisk := i > 0 && i <= raft.Index(len(disk)) && disk[i-1] == termAt(leader.Log, i)
+	if leader.Voter && isOnOwnDisk {
 		copies = append(copies, entryOf(leader, i))
 	}
 	for _, p := range leader.Peers {

@@ -151,17 +151,20 @@ func (m moment) newTerm(index int) int {
 	return termIn(withEntriesIn(entries, nil), index)
 }
 
-// areCopies reports whether so many entries are outlined, and whether they include each certain copy. A copy is
-// certain if a voter has acknowledged it, and has it on disk both before and after the step.
+// areCopies reports whether so many entries are outlined, and whether they include each certain copy. A voter's
+// copy is certain if the voter has acknowledged it, because the leader cannot see another server's disk.
 func (m moment) areCopies(count int) bool {
 	outlined := map[string]bool{}
 	for _, e := range m.Decision.Entries {
 		outlined[e.Server] = true
 	}
-	for k, before := range m.cluster[0] {
-		isVoter := slices.Contains(m.before.Voters, raft.NodeID(before.Name)) && slices.Contains(m.after.Voters, raft.NodeID(before.Name))
-		isCertain := isVoter && m.isAcknowledged(before.Name) && m.isOnDisk(before) && m.isOnDisk(m.cluster[1][k])
-		if isCertain && !outlined[before.Name] {
+	for _, voter := range m.before.Voters {
+		name := string(voter)
+		isCertain := m.isAcknowledged(name)
+		if name == m.name {
+			isCertain = m.isOnDisk(m.before) && m.isOnDisk(m.after)
+		}
+		if isCertain && slices.Contains(m.after.Voters, voter) && !outlined[name] {
 			return false
 		}
 	}
@@ -180,9 +183,7 @@ func (m moment) isWrongOutline(e play.EntryRef) bool {
 		// Faulty code may raise a matchIndex further than its event says.
 		isMatched := func(p sim.PeerState) bool { return string(p.Name) == e.Server && p.Match >= e.Index }
 		isKnown := m.isAcknowledged(e.Server) || slices.ContainsFunc(m.after.Peers, isMatched)
-		isStored := m.mostCopies([]raft.NodeID{raft.NodeID(e.Server)}) == 1
-		needsDisk := m.Rule == string(raft.RuleCommit) && e.Server != m.name
-		return !slices.Equal(entry, entryIn(m.Text)) || !isKnown || (needsDisk && !isStored)
+		return !slices.Equal(entry, entryIn(m.Text)) || !isKnown
 	}
 	sent := entryIn(m.request.Text) // the candidate's last entry, or the entry at prevLogIndex
 	if m.Rule == string(raft.RuleTruncate) {

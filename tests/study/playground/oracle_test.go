@@ -27,12 +27,11 @@ type moment struct {
 	matchIndex    map[string]int // what its followers have acknowledged, if it leads
 	commitIndex   int            // its commitIndex just before, if it leads
 	previousRule  string
-	isLeader      bool                // whether the server was the leader just before
-	log           []int               // the terms of its log when the request arrived; see unknown
-	before, after sim.ServerState     // its states around the step
-	inWaves       []sim.ServerState   // its states between the step's waves
-	cluster       [][]sim.ServerState // the states of all servers before and after the step
-	ballots       []ballot            // all earlier votes in the cluster
+	isLeader      bool              // whether the server was the leader just before
+	log           []int             // the terms of its log when the request arrived; see unknown
+	before, after sim.ServerState   // its states around the step
+	inWaves       []sim.ServerState // its states between the step's waves
+	ballots       []ballot          // all earlier votes in the cluster
 }
 
 // unknown is the term of an entry that the film's events do not name.
@@ -110,12 +109,12 @@ var claims = []claim{
 	{raft.RuleCommit, `of term (\d+), not of the leader’s own term (\d+)`, func(m moment, n []int) bool {
 		return n[0] != n[1] && entryIn(m.Text)[1] == n[0] && m.Term == n[1]
 	}},
-	{raft.RuleCommit, `a majority has (?:stored )?it`, func(m moment, _ []int) bool {
-		isMajority := func(n sim.ServerState) bool { return 2*m.mostCopies(n.Voters) > len(n.Voters) }
-		return isMajority(m.before) || isMajority(m.after)
+	{raft.RuleCommit, `a majority has confirmed it`, func(m moment, _ []int) bool {
+		isMajority := func(n sim.ServerState) bool { return 2*m.mostKnownCopies(n.Voters) > len(n.Voters) }
+		return slices.ContainsFunc(append(m.inWaves, m.before, m.after), isMajority)
 	}},
 	{raft.RuleCommit, `on the disks of only (\d+) of (\d+)`, func(m moment, n []int) bool {
-		return 2*n[0] <= n[1] && n[0] <= m.mostCopies(m.after.Voters)
+		return 2*n[0] <= n[1] && m.areCopies(n[0])
 	}},
 }
 
@@ -209,21 +208,24 @@ func (m moment) isOnDisk(n sim.ServerState) bool {
 	return len(n.Disk.Log) >= m.Index && n.Disk.Log[m.Index-1] == raft.Term(entryIn(m.Text)[1])
 }
 
-// mostCopies counts the voters whose disk has the event's entry before or after the step.
-func (m moment) mostCopies(voters []raft.NodeID) int {
-	holders := map[string]bool{}
-	for _, n := range slices.Concat(m.cluster...) {
-		if m.isOnDisk(n) && slices.Contains(voters, raft.NodeID(n.Name)) {
-			holders[n.Name] = true
+// mostKnownCopies counts the voters that have acknowledged the event's entry. The leader counts if its disk has the
+// entry before or after the step.
+func (m moment) mostKnownCopies(voters []raft.NodeID) (count int) {
+	isOnOwnDisk := m.isOnDisk(m.before) || m.isOnDisk(m.after)
+	for _, voter := range voters {
+		if m.isAcknowledged(string(voter)) && (string(voter) != m.name || isOnOwnDisk) {
+			count++
 		}
 	}
-	return len(holders)
+	return count
 }
 
 // history is what the oracle remembers from one step to the next.
 type history struct {
 	ballots  []ballot
 	requests map[int]play.Event // the last message that each server has received
+	// matchIndexes holds what each leader's followers have acknowledged. A faulty leader's own matchIndex may be higher.
+	matchIndexes map[int]map[string]int
 }
 
 // moments replays a step's events, and returns the facts at each rule.
@@ -231,7 +233,7 @@ func (h *history) moments(before, step play.Step) (all []moment) {
 	servers := map[int]*moment{}
 	logs := map[int][]int{}
 	for k, after := range step.Servers {
-		m := &moment{name: after.Name, after: after, cluster: [][]sim.ServerState{before.Servers, step.Servers}}
+		m := &moment{name: after.Name, after: after}
 		if k < len(before.Servers) {
 			m.before = before.Servers[k]
 		}
@@ -242,10 +244,6 @@ func (h *history) moments(before, step play.Step) (all []moment) {
 		m.isLeader = m.before.Role == "leader"
 		m.Term = int(m.before.Term)
 		m.commitIndex = int(m.before.Commit)
-		m.matchIndex = map[string]int{}
-		for _, peer := range m.before.Peers {
-			m.matchIndex[string(peer.Name)] = int(peer.Match)
-		}
 		for _, entry := range m.before.Log {
 			logs[k+1] = append(logs[k+1], int(entry.Term))
 		}
@@ -264,7 +262,8 @@ func (h *history) moments(before, step play.Step) (all []moment) {
 		case sim.Transition:
 			m.Event = e
 			m.ballots = slices.Clone(h.ballots)
-			m.matchIndex = matchIndexAfter(e, m.request, m.matchIndex)
+			m.matchIndex = matchIndexAfter(e, m.request, h.matchIndexes[e.At])
+			h.matchIndexes[e.At] = m.matchIndex
 			all = append(all, *m)
 			h.noteVote(*m)
 			logs[e.At] = logAfter(e, logs[e.At])
@@ -291,7 +290,7 @@ func matchIndexAfter(e, message play.Event, matchIndex map[string]int) map[strin
 	matchIndex = maps.Clone(matchIndex)
 	switch raft.Rule(e.Rule) {
 	case raft.RuleWonElection:
-		clear(matchIndex)
+		return map[string]int{}
 	case raft.RuleMatch, raft.RuleSnapshotAccepted:
 		matchIndex[nameOf(message.Peer)] = e.Index
 	}
@@ -355,7 +354,7 @@ func falsehoods(film play.Film, sentences [][]string) (problems []string) {
 	var h history
 	for k, step := range film.Steps {
 		if strings.HasPrefix(step.Command, "cluster") {
-			h = history{requests: map[int]play.Event{}}
+			h = history{requests: map[int]play.Event{}, matchIndexes: map[int]map[string]int{}}
 			continue
 		}
 		report := func(problem string) {
