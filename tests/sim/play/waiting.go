@@ -29,9 +29,8 @@ func (w *witness) whyWaiting(servers []sim.ServerState, events []Event) []Accoun
 		case roleFollower:
 			all = append(all, whyNoReply(n, events))
 		case roleLeader:
-			for _, text := range append(whyUncommitted(n), whyFollowersLag(n, servers, events)) {
-				all = append(all, Account{Text: text})
-			}
+			all = append(all, whyUncommitted(n)...)
+			all = append(all, Account{Text: whyFollowersLag(n, servers, events)})
 		}
 	}
 	return slices.DeleteFunc(all, func(a Account) bool { return a.Text == "" })
@@ -85,12 +84,11 @@ func whyNoReply(n sim.ServerState, events []Event) Account {
 
 // whyUncommitted explains why a leader has uncommitted entries. The commit index can advance only once
 // a majority has an entry of the leader's own term (§5.4.2).
-func whyUncommitted(leader sim.ServerState) (all []string) {
+func whyUncommitted(leader sim.ServerState) (all []Account) {
 	last, _ := lastEntry(leader)
 	if leader.Commit >= last {
 		return nil
 	}
-	voters := len(leader.Voters)
 	isOld := func(i raft.Index) bool { return !isOfOwnTerm(leader, i).holds }
 
 	// The leader waits for the first uncommitted entry of its own term. If it has none, next is its last entry.
@@ -102,25 +100,28 @@ func whyUncommitted(leader sim.ServerState) (all []string) {
 	// An entry of an earlier term that is already on a majority looks committed, as in the paper's Figure 8. The
 	// latest such entry gets a sentence of its own.
 	for i := next; i > leader.Commit; i-- {
-		copies := knownCopies(leader, i)
-		if isOnMajority(leader, copies).holds && isOld(i) {
-			const format = "entry %d is on %d of %d servers, but it is of term %d: " +
-				"a leader of term %d does not commit it by counting replicas"
-			all = append(all, fmt.Sprintf(format, i, len(copies), voters, termAt(leader.Log, i), leader.Term))
+		if isOnMajority(leader, knownCopies(leader, i)).holds && isOld(i) {
+			const format = ", but it is of term %d: a leader of term %d does not commit it by counting replicas"
+			all = append(all, accountOfCopies(leader, i, fmt.Sprintf(format, termAt(leader.Log, i), leader.Term)))
 			break
 		}
 	}
 
 	if isOld(next) {
 		const format = "%s has no entry of its own term %d, so it may not commit entry %d"
-		return append(all, fmt.Sprintf(format, leader.Name, leader.Term, next))
+		return append(all, Account{Text: fmt.Sprintf(format, leader.Name, leader.Term, next)})
 	}
-	copies := knownCopies(leader, next)
-	progress := fmt.Sprintf("entry %d is on %d of %d servers, as far as %s knows", next, len(copies), voters, leader.Name)
-	if isOnMajority(leader, copies).holds {
-		return append(all, fmt.Sprintf("%s, but %s has not committed it", progress, leader.Name))
+	if isOnMajority(leader, knownCopies(leader, next)).holds {
+		return append(all, accountOfCopies(leader, next, fmt.Sprintf(", but %s has not committed it", leader.Name)))
 	}
-	return append(all, fmt.Sprintf("%s: committing it takes a quorum of %d", progress, majorityOf(leader)))
+	return append(all, accountOfCopies(leader, next, fmt.Sprintf(": committing it takes a quorum of %d", majorityOf(leader))))
+}
+
+// accountOfCopies says how many copies of entry i a leader knows of. The logs may show more copies.
+func accountOfCopies(leader sim.ServerState, i raft.Index, conclusion string) Account {
+	const format = "entry %d is on %d of %d servers, as far as %s knows"
+	count := fmt.Sprintf(format, i, len(knownCopies(leader, i)), len(leader.Voters), leader.Name)
+	return Account{Text: count + conclusion}
 }
 
 // whyFollowersLag explains why followers do not know of a commit that the leader has made during a command.

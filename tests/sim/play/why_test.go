@@ -93,7 +93,7 @@ func TestFilmSaysWhatAServerWaitsFor(t *testing.T) {
 			// n2 rejects the first request. The second request brings entry 2, but not yet the leader's no-op.
 			"cluster 3 term=3 n1=(1,2) n2=(1) n3=(1); timeout n1; deliver RequestVote n1->n2; " +
 				"deliver RequestVoteReply" + roundTripToN2 + roundTripToN2,
-			"entry 2 is on 2 of 3 servers, but it is of term 2: " +
+			"entry 2 is on 2 of 3 servers, as far as n1 knows, but it is of term 2: " +
 				"a leader of term 4 does not commit it by counting replicas",
 		},
 	})

@@ -394,6 +394,9 @@ func contradictsState(sentence string, step play.Step, moments []moment) bool {
 		n := numbers(match[1:]) // One of the two pairs is 0, 0.
 		return n[0]+n[2] >= n[1]+n[3]
 	}
+	if strings.HasPrefix(sentence, "entry ") { // The logs may show more copies than the leader has counted.
+		return !strings.Contains(sentence, "as far as")
+	}
 	name, predicate, _ := strings.Cut(sentence, " ")
 	var last play.Event // the last message that the subject has sent or received
 	for _, e := range step.Events {
