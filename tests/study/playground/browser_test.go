@@ -139,6 +139,7 @@ func takeAllLessons(t *testing.T, windowHeight int) {
 		v.Read("document.querySelector('#code .hit')?.textContent ?? ''", &highlighted)
 		assert.NotContains(t, highlighted, ".trace(", title)
 		if v.sees(".question") {
+			assert.NotContains(t, v.Text("#servers"), "accepts the request", "%s outlines an entry before the one in question", title)
 			v.answer()
 		} else {
 			v.click("#on")
@@ -244,6 +245,7 @@ func TestLessonsDrawWhatTheySay(t *testing.T) {
 		{"08-figure-8/13", "n1", `n1 does not commit entry 2: known copies 3 ≥ majority 3, but currentTerm 4 ≠ log\[2\].term 2`},
 		{"09-a-snapshot/7", "n1", `leader\s+1–3\s+snapshot\s+4\s+store\s+x=1`},
 		{"10-a-retry-and-a-stale-read/99", "n2", `store\s+x=2`},
+		{"11-one-change-at-a-time/10", "n1", `(?s)voters: n1 n2 n3\s.*majority 3.*voters then: 4`},
 		{"11-one-change-at-a-time/99", "n4", "removed"},
 	} {
 		t.Run(c.lesson, func(t *testing.T) {
