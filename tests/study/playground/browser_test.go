@@ -281,6 +281,11 @@ func TestLinkOutlivesTheTitleOfItsScenario(t *testing.T) {
 	assert.Equal(t, "One write", v.Text("#title"))
 }
 
+func TestTitleHasItsApostrophe(t *testing.T) {
+	v := visit(t, serveHere(t)+"#durability/11-a-majority-need-not-include-the-leaders-disk")
+	assert.Equal(t, "A majority need not include the leader’s disk", v.Text("#title"))
+}
+
 func TestPartition(t *testing.T) {
 	address := serveHere(t) + "#free/0/cluster+5"
 	const cuts = "[...document.querySelectorAll('.link.cut')].map((link) => link.ariaLabel)"
