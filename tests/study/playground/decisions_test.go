@@ -75,6 +75,15 @@ func TestSummaryDescribesThePictureAfterTheQuietSteps(t *testing.T) {
 	assert.NotContains(t, v.Text("#telling"), "votes that it needs")
 }
 
+func TestCodePaneIncludesTheQuietSteps(t *testing.T) {
+	v := visit(t, serveHere(t)+"#lessons/08/11") // n5 has crashed, and n1 has quietly won an election.
+
+	v.click("[data-pane=why]")
+
+	assert.Contains(t, v.Text("#events"), "n1 wins term 4")
+	v.awaitText("#code", "countVote")
+}
+
 // beforeWaves is an election whose messages the next step delivers in waves: requests, votes, entries and replies.
 const beforeWaves = "#free/1/cluster+3/timeout+n1/settle"
 

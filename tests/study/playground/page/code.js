@@ -1,6 +1,6 @@
 // This file draws the pane that lists a step's events and shows the Go code behind the selected event.
 import { $, el, fill } from './dom.js'
-import { narratedStep, play, request } from './play.js'
+import { play, request, shownSteps, startsCluster } from './play.js'
 import { importance, mergedEvents, rich } from './words.js'
 
 // files caches a promise for each fetched file. A failure is not cached, so the next step tries again.
@@ -29,18 +29,21 @@ function reveal(box, child) {
 // textOf prefers the account of an event that breaks its rule, because the event's own text assumes the rule.
 const textOf = (event) => (event.account?.fault ? event.account.text : event.text)
 
-// drawEvents lists the events of the narrated step (see narratedStep in play.js), and returns the event
+// drawEvents lists the events of the shown steps (see shownSteps in play.js), and returns the event
 // whose code should be shown. The argument chosen is the index of the event that the user clicked, if
 // any. Without a click, drawEvents selects the event that the script highlights with a "!" comment, or
-// else the most important event.
+// else the most important event. It prefers a rule of the narrated step to the rules of the quiet steps.
 export function drawEvents(chosen) {
-  const step = play.film.steps[narratedStep()]
-  const isHighlighted = (e) => step.key && e.text.includes(step.key)
-  const all = narratedStep() === 0 ? [] : mergedEvents(step)
+  const steps = shownSteps()
+  const { key } = steps[0]
+  const isHighlighted = (e) => key && e.text.includes(key)
+  const all = mergedEvents({ events: steps.flatMap((step) => (startsCluster(step) ? [] : step.events)) })
+  const narrated = all.filter((e) => e.k === 'rule' && steps[0].events.some((own) => own.text === e.text))
+  const mostImportant = (narrated.length > 0 ? narrated : all).reduce((a, b) => (a && importance(a) >= importance(b) ? a : b), null)
   // An event of the kind 'rule' reports that a server followed a rule of Raft. A long list omits
   // the less important of those events, unless they are highlighted.
-  const events = all.length < 5 ? all : all.filter((e) => e.k !== 'rule' || importance(e) > 4 || isHighlighted(e))
-  const mostImportant = events.reduce((a, b) => (a && importance(a) >= importance(b) ? a : b), null)
+  const isKept = (e) => e.k !== 'rule' || importance(e) > 4 || e === mostImportant || isHighlighted(e)
+  const events = all.length < 5 ? all : all.filter(isKept)
   const event = events[chosen] ?? events.find(isHighlighted) ?? mostImportant
   fill('events', events.map((e, k) => el('li', {},
     el('button', { 'data-event': k, 'aria-current': e === event && 'true', disabled: !e.src },
@@ -72,7 +75,7 @@ export function drawCode(event) {
 // drawExcerpt shows an excerpt of the function that contains an event's line, without comment lines. The
 // event's line gets a strong highlight. The enclosing statement, such as an if, gets a faint highlight.
 async function drawExcerpt(event) {
-  if (!event?.src) return fill('code', el('p', {}, 'In this step, no server follows a rule of Raft.'))
+  if (!event?.src) return fill('code', el('p', {}, 'This step has no code to show.'))
   const rules = await load('rules.json', (r) => r.json())
   // After a successful reply, the leader checks whether it can commit. So the pane shows the condition
   // of the commit rule.
@@ -82,7 +85,7 @@ async function drawExcerpt(event) {
   const { file, line } = rule?.place ?? reportedAt(event)
   const lines = (await load(file, (r) => r.text())).split('\n')
   // The user may have moved to another step while the files were loading.
-  const isStillShown = play.film.steps[narratedStep()].events.some((e) => e.src === event.src)
+  const isStillShown = shownSteps().some((step) => step.events.some((e) => e.src === event.src))
   if (!isStillShown) return
 
   const start = lines.findLastIndex((text, k) => k < line && text.startsWith('func '))
