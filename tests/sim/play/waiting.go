@@ -121,7 +121,11 @@ func whyUncommitted(leader sim.ServerState) (all []Account) {
 func accountOfCopies(leader sim.ServerState, i raft.Index, conclusion string) Account {
 	const format = "entry %d is on %d of %d servers, as far as %s knows"
 	count := fmt.Sprintf(format, i, len(knownCopies(leader, i)), len(leader.Voters), leader.Name)
-	return Account{Text: count + conclusion}
+	account := Account{Text: count + conclusion}
+	if d := decideToWait(leader, i, termAt(leader.Log, i)); d != nil {
+		account.Repeats = d.Line
+	}
+	return account
 }
 
 // whyFollowersLag explains why followers do not know of a commit that the leader has made during a command.

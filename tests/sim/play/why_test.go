@@ -15,11 +15,14 @@ func assertExplained(t *testing.T, cases []whyCase) {
 	t.Helper()
 	for _, c := range cases {
 		step := lastStep(c.script)
-		accounts := step.Why
-		for _, e := range step.Events {
-			accounts = append(accounts, Account{Text: serverName(e.At) + " " + e.Account.Text})
+		var sentences []string
+		for _, account := range step.Why {
+			sentences = append(sentences, account.Text)
 		}
-		assert.Contains(t, accounts, Account{Text: c.want}, c.script)
+		for _, e := range step.Events {
+			sentences = append(sentences, serverName(e.At)+" "+e.Account.Text)
+		}
+		assert.Contains(t, sentences, c.want, c.script)
 	}
 }
 

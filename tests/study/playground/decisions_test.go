@@ -75,6 +75,17 @@ func TestSummaryDescribesThePictureAfterTheQuietSteps(t *testing.T) {
 	assert.NotContains(t, v.Text("#telling"), "votes that it needs")
 }
 
+func TestSummaryCountsCopiesUnlessALineDoes(t *testing.T) {
+	v := visit(t, serveHere(t)+"#free/3/cluster+5/timeout+n1/settle/set+n1+x=1/deliver+n1->n2/deliver+n2->n1")
+	assert.Contains(t, v.Text("#telling"), "is on 1 of 5 servers")
+
+	v.click("#on")
+	v.click("#on")
+
+	assert.Contains(t, v.Text("#servers"), "known copies 2 < majority 3")
+	assert.NotContains(t, v.Text("#telling"), "of 5 servers")
+}
+
 func TestCodePaneIncludesTheQuietSteps(t *testing.T) {
 	v := visit(t, serveHere(t)+"#lessons/08/11") // n5 has crashed, and n1 has quietly won an election.
 

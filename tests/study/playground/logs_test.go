@@ -32,7 +32,7 @@ func TestPastedTableKeepsItsIndexes(t *testing.T) {
 
 	v.Click("#repairs a")
 	v.awaitText("#telling", "S2 wins term 7")
-	assert.Contains(t, v.readToTheEnd(), "S3 deletes its entries from index 12 on")
+	assert.Contains(t, v.readToTheEnd(), "S3 deletes from entry 12 on")
 }
 
 func TestPastedTableKeepsItsServersAndCommands(t *testing.T) {

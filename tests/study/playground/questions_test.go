@@ -37,13 +37,13 @@ func (v visitor) follow(fragment string) {
 	v.await()
 }
 
-// readToTheEnd presses Next until the scenario has finished, and returns all that it told.
+// readToTheEnd presses Next until the scenario has finished, and returns all that its texts and its logs told.
 func (v visitor) readToTheEnd() (story string) {
 	v.t.Helper()
 	for presses := 0; !strings.Contains(story, "Finished"); presses++ {
 		require.Less(v.t, presses, 50, "the scenario does not end")
 		v.click("#on")
-		story += v.Text("#telling")
+		story += v.Text("#telling") + v.Text("#servers")
 	}
 	return story
 }
@@ -62,7 +62,7 @@ func typeLogsAndWatchAFilm(t *testing.T, address string) {
 	v.Click("#fates a")
 	v.awaitText("#caption", "election timeout at B")
 	assert.Regexp(t, `^1\s+term 2\s+2\s+term 2\s*$`, v.Text("[data-server=n1] .log"), "the indexes are the student's")
-	assert.Contains(t, v.readToTheEnd(), "A deletes its entries from index 1 on")
+	assert.Contains(t, v.readToTheEnd(), "A deletes from entry 1 on")
 	v.click("#on")
 	v.awaitText("#winners", "A and B can win")
 	assert.Equal(t, logs, v.value(typedText))
@@ -268,15 +268,15 @@ func TestFigure8ShowsItsDrawingCaptionsAndTwin(t *testing.T) {
 	v.awaitText("#telling", "These servers lack this rule")
 }
 
-func TestSummaryOfAVoteForTheSecondCandidate(t *testing.T) {
+func TestVoteForTheSecondCandidateIsToldOnce(t *testing.T) {
 	const script = "cluster+3+n2=(1,2)+n3=(1,2)/timeout+n1/timeout+n2/deliver+n1->n3/deliver+n2->n3"
 	v := visit(t, serveHere(t)+"#free/4/"+script)
-	assert.Contains(t, v.Text("#telling"), "n3 votes for n2, whose log is not behind")
-	assert.NotContains(t, v.Text("#telling"), "first", "n1 asked first")
+	assert.Contains(t, v.Text("#servers"), "n3 votes for n2: votedFor was null")
+	assert.NotContains(t, v.Text("#telling"), "votes for", "the summary repeats the line")
 }
 
-func TestSummaryKeepsEveryDeletion(t *testing.T) {
+func TestEveryDeletionIsTold(t *testing.T) {
 	v := visit(t, serveHere(t)+"#free/2/cluster+3+n1=(1,2,4)+n2=(1,3)+n3=(1,2,2)/timeout+n1/settle")
-	assert.Contains(t, v.Text("#telling"), "n2 deletes its entries from index 2 on")
-	assert.Contains(t, v.Text("#telling"), "n3 deletes its entries from index 3 on")
+	assert.Contains(t, v.Text("#servers"), "n2 deletes from entry 2 on")
+	assert.Contains(t, v.Text("#servers"), "n3 deletes from entry 3 on")
 }
