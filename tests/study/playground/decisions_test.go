@@ -147,3 +147,21 @@ func TestReducedMotionCutsToTheResultOfWaves(t *testing.T) {
 
 	assert.Contains(t, v.Text("[data-server=n1]"), "leader")
 }
+
+func TestReaderStepsThroughWaves(t *testing.T) {
+	address := serveHere(t) + "#free/2/cluster+3/timeout+n1/settle"
+	for _, motion := range []string{"no-preference", "reduce"} {
+		v := visit(t, address)
+		v.Prefer("prefers-reduced-motion", motion)
+
+		v.Click("#wave")
+		v.Await("document.querySelector('#wave').textContent === 'Next wave'")
+		v.Click("#wave")
+		v.Await("document.querySelector('#servers').textContent.includes('n2 votes for n1')")
+		v.Click("[data-inspect=n1] .name")
+		v.Await("document.querySelector('#state').textContent.includes('State of n1 (candidate)')")
+
+		v.click("#on")
+		assert.Contains(t, v.Text("#state"), "State of n1 (leader)")
+	}
+}
