@@ -172,3 +172,16 @@ func TestLessonsDrawNoNameOfFigure2BeforeTheyExplainIt(t *testing.T) {
 		assert.Contains(t, told, name)
 	}
 }
+
+func TestFreePlayHasTheLayoutOfTheLessons(t *testing.T) {
+	address := serveHere(t)
+	for _, servers := range []string{"3", "7"} {
+		v := visit(t, address+"#free/2/cluster+"+servers+"/timeout+n1/settle")
+		var pixels float64
+		v.Read("parseFloat(getComputedStyle(document.querySelector('.cell small')).fontSize)", &pixels)
+
+		assert.GreaterOrEqual(t, pixels, 15.0, "the type of an entry's term")
+		assert.Less(t, v.Find("#now").Y, 300.0, "the logs follow the text")
+		assert.True(t, v.isOnScreen("#servers"))
+	}
+}
