@@ -158,6 +158,7 @@ func TestReaderStepsThroughWaves(t *testing.T) {
 		v.Await("document.querySelector('#wave').textContent === 'Next wave'")
 		v.Click("#wave")
 		v.Await("document.querySelector('#servers').textContent.includes('n2 votes for n1')")
+		v.Click("[data-of='n2 n3']") // A cut would apply after the waves, so it must not end them.
 		v.Click("[data-inspect=n1] .name")
 		v.Await("document.querySelector('#state').textContent.includes('State of n1 (candidate)')")
 
