@@ -78,7 +78,7 @@ func TestLinksToCodeNameADeclaration(t *testing.T) {
 		corrected := goLinks.ReplaceAllStringFunc(doc, func(link string) string {
 			want := checkGoLink(t, path, link)
 			if want != link && compareLines && !*rewrite {
-				t.Errorf("%s: %s should be %s; run go test ./tests/tidy -rewrite", path, link, want)
+				t.Errorf("%s: %s should be %s; run make generate", path, link, want)
 			}
 			return want
 		})

@@ -80,9 +80,8 @@ func TestEachStatementExists(t *testing.T) {
 	statements = slices.AppendSeq(statements, maps.Values(logStatements))
 	for _, s := range statements {
 		place, found := s.find(os.DirFS("."))
-		if assert.True(t, found, "update %v in placetable.go", s) {
-			assert.Contains(t, codeAt(t, place), s.text, "update %v in placetable.go", s)
-			assert.NotContains(t, codeAt(t, place), ".trace(")
+		if !found || !strings.Contains(codeAt(t, place), s.text) || strings.Contains(codeAt(t, place), ".trace(") {
+			t.Errorf("Edit tests/sim/play/placetable.go: the method %s in %s has no statement with %q.", s.method, s.file, s.text)
 		}
 	}
 }

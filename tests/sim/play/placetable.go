@@ -4,8 +4,8 @@ import "dbdb/raft"
 
 // This file lists the statement behind each of Raft's rules and each debug log line, so that the playground and
 // the timelines can point to the code. An entry names a file, a method in that file, and a part of the
-// statement's text. places.go finds the line. If you change such a statement, TestEachStatementExists tells
-// you which entry to update.
+// statement's text. places.go finds the line. If you change such a statement, make lint tells you
+// which entry to update.
 //
 // For example, the entry for RuleVoteGranted selects the first line that contains "r.votedFor = " in the method
 // vote of raft/rules.go.

@@ -57,7 +57,7 @@ func TestTourShowsTodaysTimelines(t *testing.T) {
 				shown = lineNumbers.ReplaceAllString(shown, ".go")
 				recorded = lineNumbers.ReplaceAllString(recorded, ".go")
 			}
-			require.Equal(t, recorded, shown, "run go test ./tests/study/timeline -rewrite, and check that the tour's text still fits")
+			require.Equal(t, recorded, shown, "run make generate, and check that the tour's text still fits")
 		})
 	}
 }
