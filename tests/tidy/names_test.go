@@ -56,10 +56,6 @@ func textsAboutCode(t *testing.T) map[string]string {
 		_, literals := tokensOf(read(t, path))
 		texts[path] = strings.Join(literals, "\n")
 	}
-	for _, path := range glob(t, learn+"testdata/solutions/[^.]*.txt") {
-		exercises := matches(`(?m)^== (\w+)`, read(t, path))
-		texts[path] = strings.Join(exercises, "\n")
-	}
 	return texts
 }
 
@@ -82,7 +78,7 @@ func TestNamesInTextsExist(t *testing.T) {
 		for _, name := range matches(`\b([a-z]+(?:[A-Z][a-z]+)+[A-Z]*)\b`, text) {
 			isDeclaredInText := strings.Contains(text, "var "+name)
 			if !exists[strings.ToLower(name)] && !isDeclaredInText {
-				t.Errorf("Update %s: the code has no name %s.", path, name)
+				t.Errorf("The code has no name %s. If a chapter of the course offers it, restore it. Otherwise update %s.", name, path)
 			}
 		}
 	}

@@ -21,7 +21,7 @@ func TestReferenceIsTheShippedCode(t *testing.T) {
 	text := "The bodies of the shipped functions. " + rewriteCommand + " updates them.\n"
 	for _, e := range raftCourse.Exercises {
 		m := w.Shipped[e.File].Find(e.Stub)
-		require.NotNil(t, m, "%s has no method %s. Update its name or its file in %s", e.File, e.Name, chapterFile(e))
+		require.NotNil(t, m, "%s has no method %s. If it has moved, update %s.\n%s", e.File, e.Name, chapterFile(e), keepNames)
 		text += "\n== " + e.Name + "\n" + m.Body()
 		assert.NotContains(t, m.Body(), "r.trace(",
 			"%s: a correct solution must tell the same story without tracing", e.Name)

@@ -18,6 +18,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+const keepNames = "If you renamed an exercise, or a name that a chapter offers, undo that: students' saved solutions use those names.\n" +
+	"Never edit a367d89.txt or 59298061.txt in testdata/solutions, which stand for those solutions."
+
 // The go command does not see the course's code, so a rename in the core would otherwise break it unnoticed.
 func TestCourseTypeChecks(t *testing.T) {
 	code := typecheck.Load(t, "./cmd/dbdb", "./tests/study/learn/rig")
@@ -40,8 +43,8 @@ func TestCourseTypeChecks(t *testing.T) {
 		}
 	}
 	if errs := typeErrors(t, code, w, located); errs != "" {
-		t.Fatalf("Update these lines. make generate updates reference.txt, and %s follows the chapters' stubs.\n%s",
-			overlay.DispatchFile, errs)
+		t.Fatalf("%s\nOtherwise update these lines. make generate updates reference.txt, and %s follows the chapters' stubs.\n%s",
+			keepNames, overlay.DispatchFile, errs)
 	}
 
 	for file, solutions := range map[string]string{"judge_test.go": accidents, "together_test.go": clashing} {
