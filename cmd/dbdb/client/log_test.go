@@ -228,6 +228,11 @@ func TestLogPrintsJSONLines(t *testing.T) {
 $`, n.ok("log", "n1", "n2", "-o", "json"))
 }
 
+func TestLogShowsTheValueOfANewOperation(t *testing.T) {
+	added := kvstore.Operation{Op: 200, Key: []byte("x"), Value: []byte("5")}
+	assert.Equal(t, "op 200 x=5", decodeOperation(added).describe(false))
+}
+
 func TestLogPrintsARange(t *testing.T) {
 	n := offline(t)
 	writeLog(t, "n1", "c", savedSnapshot(raft.Snapshot{Index: 2, Term: 1}), noopsFrom(3, terms{1, 1}))

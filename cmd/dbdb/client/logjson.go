@@ -124,20 +124,24 @@ func (j *entryJSON) setCommand(data []byte) {
 		j.RequestID = hex.EncodeToString(c.Idempotency.ID[:])
 	}
 	for _, o := range c.Operations {
-		op := operationJSON{Op: o.Op.String(), TTL: o.TTL}
-		if utf8.Valid(o.Key) {
-			op.Key = string(o.Key)
-		} else {
-			op.KeyBase64 = o.Key
-		}
-		if !utf8.Valid(o.Value) {
-			op.Base64 = o.Value
-		} else if o.Op == kvstore.Set {
-			op.Value = new(string(o.Value))
-		}
-		if o.Conditional {
-			op.If = &o.If
-		}
-		j.Operations = append(j.Operations, op)
+		j.Operations = append(j.Operations, decodeOperation(o))
 	}
+}
+
+func decodeOperation(o kvstore.Operation) operationJSON {
+	op := operationJSON{Op: o.Op.String(), TTL: o.TTL}
+	if utf8.Valid(o.Key) {
+		op.Key = string(o.Key)
+	} else {
+		op.KeyBase64 = o.Key
+	}
+	if !utf8.Valid(o.Value) {
+		op.Base64 = o.Value
+	} else if len(o.Value) > 0 || o.Op == kvstore.Set { // A set has a value even if that value is empty.
+		op.Value = new(string(o.Value))
+	}
+	if o.Conditional {
+		op.If = &o.If
+	}
+	return op
 }

@@ -15,6 +15,7 @@ import (
 	"dbdb/cmd/dbdb/cli"
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/kvstore/api"
+	"dbdb/raft"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -102,25 +103,26 @@ reads     0      -
 }
 
 func TestStatusSaysWhenAnUpgradeCanBeFinalized(t *testing.T) {
-	upgraded := api.NodeReport{Answers: true, Status: api.StatusReply{Version: 9}}
+	newest := raft.MaxVersion()
+	upgraded := api.NodeReport{Answers: true, Status: api.StatusReply{Version: newest}}
 	down := api.NodeReport{Status: upgraded.Status}
-	outdated := api.NodeReport{Answers: true, Status: api.StatusReply{Version: 8}}
+	outdated := api.NodeReport{Answers: true, Status: api.StatusReply{Version: newest - 1}}
 	cases := []struct {
 		clusterVersion uint64
 		other          api.NodeReport
 		want           bool
 	}{
-		{clusterVersion: 8, other: upgraded, want: true},
-		{clusterVersion: 9, other: upgraded, want: false},
-		{clusterVersion: 8, other: down, want: false},
-		{clusterVersion: 8, other: outdated, want: false},
+		{clusterVersion: newest - 1, other: upgraded, want: true},
+		{clusterVersion: newest, other: upgraded, want: false},
+		{clusterVersion: newest - 1, other: down, want: false},
+		{clusterVersion: newest - 1, other: outdated, want: false},
 	}
 	for _, tc := range cases {
 		reply := api.ClusterReply{Leader: "node1", Nodes: []api.NodeReport{upgraded, tc.other}}
 		reply.ClusterVersion = tc.clusterVersion
 		var out strings.Builder
 		describeCluster(&out, reply)
-		assert.Equal(t, tc.want, strings.Contains(out.String(), "dbdb finalize enables idempotency keys"), tc)
+		assert.Equal(t, tc.want, strings.Contains(out.String(), "dbdb finalize enables"), tc)
 	}
 }
 
