@@ -14,10 +14,10 @@
 //   - election.go: the election timer and the RequestVote RPC.
 //   - leader.go, follower.go: the two sides of the AppendEntries RPC.
 //
+// A tick or a request reaches the six files through inputs.go, where the additions below meet Figure 2.
 // Their types are in types.go, messages.go, log.go and configuration.go. The other files add one thing
 // each:
 //
-//   - inputs.go: the entry points, where the following additions meet Figure 2.
 //   - progress.go, flow.go: pipelining and flow control (thesis §10.2.2).
 //   - persistent.go, save.go: what is saved, and which state is durable (thesis §10.2.1).
 //   - snapshot.go, snapshot_leader.go, snapshot_follower.go: log compaction (§7).

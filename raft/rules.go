@@ -65,7 +65,7 @@ func (r *Raft) isUpToDate(a RequestVoteArgs) bool {
 }
 
 // countVote is rule "Candidates 2": if votes received from majority of servers: become leader
-// (§5.2).
+// (§5.2). It also counts the votes of a trial election (prevote.go), whose winner becomes a candidate.
 func (r *Raft) countVote(from NodeID) {
 	r.candidate.votes[from] = true // The votes are a set, because the network may duplicate a reply.
 	hasVoted := func(voter NodeID) bool { return r.candidate.votes[voter] }
