@@ -14,9 +14,9 @@
 //   - election.go: the election timer and the RequestVote RPC.
 //   - leader.go, follower.go: the two sides of the AppendEntries RPC.
 //
-// A tick or a request reaches the six files through inputs.go, where the additions below meet Figure 2.
-// Their types are in types.go, messages.go, log.go and configuration.go. The other files add one thing
-// each:
+// Their types are in types.go, messages.go, log.go and configuration.go. A tick, or a request from another
+// server, reaches the six files through inputs.go, where dbdb's additions meet Figure 2. The other files add
+// one thing each:
 //
 //   - progress.go, flow.go: pipelining and flow control (thesis §10.2.2).
 //   - persistent.go, save.go: what is saved, and which state is durable (thesis §10.2.1).

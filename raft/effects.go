@@ -30,8 +30,8 @@ type Effects struct {
 	// Serve each read once the state machine has applied the entry at the read's Index.
 	//
 	// Reads are confirmed in the order of the calls of Raft.ReadIndex, each at most once, and only
-	// while the leadership that accepted them lasts. Package replica relies on that order: if three
-	// reads are unconfirmed when a leadership ends, it retries the three newest reads.
+	// while the leadership that accepted them lasts. No read may overtake an earlier read: if three
+	// reads are unconfirmed when a leadership ends, package replica assumes that they are the newest three.
 	Reads []ReadState
 }
 

@@ -81,7 +81,7 @@ func TestEachStatementExists(t *testing.T) {
 	for _, s := range statements {
 		place, found := s.find(os.DirFS("."))
 		if !found || !strings.Contains(codeAt(t, place), s.text) || strings.Contains(codeAt(t, place), ".trace(") {
-			t.Errorf("Edit tests/sim/play/placetable.go: the method %s in %s has no statement with %q.", s.method, s.file, s.text)
+			t.Errorf("Edit tests/sim/play/placetable.go: %s has no method %s that contains %q.", s.file, s.method, s.text)
 		}
 	}
 }

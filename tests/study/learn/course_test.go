@@ -17,8 +17,7 @@ import (
 
 func TestReferenceIsTheShippedCode(t *testing.T) {
 	w := projectWorkbook(t)
-	const rewriteCommand = "go test ./tests/study/learn -run Reference -rewrite"
-	text := "The bodies of the shipped functions. " + rewriteCommand + " updates them.\n"
+	text := "The bodies of the shipped functions. make generate updates them.\n"
 	for _, e := range raftCourse.Exercises {
 		m := w.Shipped[e.File].Find(e.Stub)
 		require.NotNil(t, m, "%s has no method %s. If it has moved, update %s.\n%s", e.File, e.Name, chapterFile(e), keepNames)
@@ -27,8 +26,7 @@ func TestReferenceIsTheShippedCode(t *testing.T) {
 			"%s: a correct solution must tell the same story without tracing", e.Name)
 		if !*rewriteFlag {
 			assert.True(t, source.SameCode(m.Body(), e.Reference),
-				"%s has changed in %s. If make learn should teach the new code, update %s with %s",
-				e.Name, e.File, referenceFile, rewriteCommand)
+				"%s has changed in %s. If make learn should teach the new code, run make generate.", e.Name, e.File)
 		}
 	}
 	if *rewriteFlag {

@@ -78,7 +78,7 @@ func TestTimelinesPointAtNoTraceOrLogCall(t *testing.T) {
 		require.NoError(t, err)
 		line, _ := strconv.Atoi(place[2])
 		code := strings.Split(string(text), "\n")[line-1]
-		require.NotRegexp(t, `\.(trace|log[A-Z]\w*)\(`, code, "name the code behind %s in tests/sim/play/placetable.go", place[0])
+		require.NotRegexp(t, `\.(trace|log[A-Z]\w*)\(`, code, "Edit tests/sim/play/placetable.go: no entry has the key of the event at %s. A log line's key includes its function's name.", place[0])
 	}
 }
 
