@@ -15,11 +15,17 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// editLastKey opens the web UI, and then the editor of the last key in its list.
-func editLastKey(t *testing.T, url string) *browser.Page {
+// listKeys opens the web UI, and waits for its list of keys.
+func listKeys(t *testing.T, url string) *browser.Page {
 	p := browser.Open(t, url)
 	p.Await(`document.querySelector('#node-node1')`) // Its row moves the list down, which would make a click miss.
 	p.Await(`document.querySelector('#list button')`)
+	return p
+}
+
+// editLastKey opens the web UI, and then the editor of the last key in its list.
+func editLastKey(t *testing.T, url string) *browser.Page {
+	p := listKeys(t, url)
 	p.Click("#list li:last-child button")
 	p.Await(`document.querySelector('#editor').open`)
 	return p
@@ -61,4 +67,117 @@ func TestWebUITakesNoSignInPageForSuccess(t *testing.T) {
 	p.Await(`document.querySelector('#edit-error').textContent.startsWith('Outcome unknown')`)
 	p.Await(`document.querySelector('#list-error').textContent.includes('sign in')`)
 	p.Picture("signed-out.png")
+}
+
+// holdRequests keeps the page's requests whose URL contains a text from leaving. The array held lists them.
+func holdRequests(p *browser.Page, text string) {
+	const hold = `const realFetch = fetch
+		window.held = []
+		window.fetch = (url, options) => url.includes(%q)
+			? new Promise((resolve) => held.push({ url, options, resolve, realFetch }))
+			: realFetch(url, options)
+		true`
+	p.Read(fmt.Sprintf(hold, text), new(bool))
+}
+
+// releaseRequest sends the first held request, and returns when the page has handled the response.
+func releaseRequest(p *browser.Page) {
+	const release = `(async ({ url, options, resolve, realFetch }) => {
+		const response = await realFetch(url, options)
+		const body = await response.json().catch(() => null)
+		resolve(Object.assign(response, { json: async () => body }))
+		return new Promise((done) => setTimeout(done, 0, true))
+	})(held[0])`
+	p.Read(release, new(bool))
+}
+
+func heldRequests(p *browser.Page) (count int) {
+	p.Read(`held.length`, &count)
+	return count
+}
+
+func typedValue(p *browser.Page) (text string) {
+	p.Read(`document.querySelector('#editor[open] #value')?.value ?? 'the dialog is closed'`, &text)
+	return text
+}
+
+func TestWebUISavesNoReadOnlyValueAtEnter(t *testing.T) {
+	for name, value := range map[string]string{"binary": "\xff\xd8\x00", "CRLF": "a\r\nb"} {
+		t.Run(name, func(t *testing.T) {
+			c := dbdbtest.New(t, 1)
+			_, err := c.Client().Txn(t.Context(), client.Set("a", value))
+			require.NoError(t, err)
+			p := editLastKey(t, c.Leader().URL)
+			holdRequests(p, "/apply")
+
+			p.Click("#key")
+			p.Press("Enter")
+			assert.Zero(t, heldRequests(p), "writes")
+			p.Picture("read-only.png")
+			p.Problems() // The console reports the status 406, with which the node refuses to send binary data as text.
+		})
+	}
+}
+
+func TestWebUIWritesNothingAtADoubleClickOnAKey(t *testing.T) {
+	p := editLastKey(t, nodeWithKey(t, "a").URL)
+	holdRequests(p, "/apply")
+
+	p.EndDoubleClick("#delete")
+	p.EndDoubleClick("#save")
+	assert.Zero(t, heldRequests(p), "writes")
+}
+
+func TestWebUIKeepsTypedTextFromALateRead(t *testing.T) {
+	p := listKeys(t, nodeWithKey(t, "a").URL)
+	holdRequests(p, "/get")
+	p.Click("#list button")
+	p.Click("#new")
+	p.Click("#value")
+	p.Type("my text")
+
+	releaseRequest(p)
+	assert.Equal(t, "my text", typedValue(p))
+}
+
+func TestWebUIKeepsTypedTextFromALateWrite(t *testing.T) {
+	p := editLastKey(t, nodeWithKey(t, "a").URL)
+	holdRequests(p, "/apply")
+	p.Click("#save")
+	p.Press("Escape")
+	p.Click("#new")
+	p.Click("#value")
+	p.Type("my text")
+
+	releaseRequest(p)
+	assert.Equal(t, "my text", typedValue(p))
+}
+
+func TestWebUITakesNoChangeWhileItSaves(t *testing.T) {
+	p := editLastKey(t, nodeWithKey(t, "a").URL)
+	holdRequests(p, "/apply")
+	p.Click("#save")
+
+	p.Click("#value")
+	p.Type("The response would discard this text.")
+	p.Click("#save")
+	p.Click("#delete")
+	assert.Equal(t, "1", typedValue(p))
+	assert.Equal(t, 1, heldRequests(p), "writes")
+	p.Picture("saving.png")
+}
+
+func TestWebUIOfADeadNodeIsDimmedAndOffersNoWrite(t *testing.T) {
+	p := listKeys(t, nodeWithKey(t, "a").URL)
+	p.Read(`window.fetch = () => Promise.reject(new TypeError('Failed to fetch')), true`, new(bool))
+	p.Await(`getComputedStyle(document.querySelector('#nodes')).opacity < 1`)
+	p.Picture("dead.png")
+
+	p.Click("#list button")
+	p.Await(`document.querySelector('#editor').open`)
+	assert.Equal(t, "The node did not respond.", p.Text("#edit-error"))
+	var buttons []string
+	p.Read(`[...document.querySelectorAll('#editor button:enabled:not([hidden])')].map((b) => b.id)`, &buttons)
+	assert.Equal(t, []string{"cancel"}, buttons)
+	p.Picture("dead-editor.png")
 }

@@ -10,6 +10,7 @@ const timeline = new Timeline()
 async function poll() {
   const latest = await fetchReport().catch(() => undefined)
   setTimeout(poll, document.hidden ? 5000 : 1000)
+  document.body.classList.toggle('outdated', !latest)
   if (!latest) {
     showUnreachable(report)
     return

@@ -3,7 +3,8 @@ import { apply, fetchKey } from './api.js'
 import { $ } from './dom.js'
 import { keyLabel } from './format.js'
 
-// opened holds the key, its index and its TTL when the dialog opened. A new key has only the index 0.
+// opened holds the key that the user has asked for last, with its index and TTL at that time. A key that does not exist,
+// or could not be read, has the index 0. A late response must leave the dialog alone once opened is another object.
 // An existing key is never read back from the input element, which drops line breaks.
 let opened
 
@@ -13,7 +14,10 @@ export function editNewKey(prefix) {
 }
 
 export async function editKey(key) {
-  const { index, ttl, value, problem } = await fetchKey(key)
+  const asked = { key }
+  opened = asked
+  const { index, ttl, value, problem } = await fetchKey(key).catch(() => ({ index: 0, problem: 'The node did not respond.' }))
+  if (opened !== asked) return
   opened = { key, index, ttl }
   showEditor({ key: keyLabel(key), isNew: false, value, ttl, problem })
   $('value').focus()
@@ -23,27 +27,38 @@ export async function editKey(key) {
 function showEditor({ key, isNew, value = '', ttl, problem }) {
   $('key').value = key
   $('key').readOnly = !isNew
-  $('delete').hidden = isNew
+  $('delete').hidden = opened.index === 0
   $('expires').textContent = ttl ? `This key expires unless it is set or renewed within its TTL of ${ttl} s.` : ''
 
   $('value').value = value
   if ($('value').value !== value) problem = 'Read-only: the editor would change the line endings of this value.'
-  const isReadOnly = problem !== undefined
-  $('value').readOnly = isReadOnly
-  $('save').hidden = isReadOnly
+  opened.isReadOnly = problem !== undefined
   $('edit-error').textContent = problem ?? ''
+  enableControls({ isWriting: false })
   $('editor').showModal()
+}
+
+// enableControls allows no change while a write is in flight, because its success closes the dialog.
+function enableControls({ isWriting }) {
+  const isLocked = opened.isReadOnly || isWriting
+  $('value').readOnly = isLocked
+  $('save').disabled = isLocked // Enter in the key's field would press a button that is only hidden.
+  $('delete').disabled = isWriting
 }
 
 // write applies an operation to the key, unless the key changed after the dialog opened.
 async function write(operation) {
+  const written = opened
   $('edit-error').textContent = ''
+  enableControls({ isWriting: true })
   try {
     await apply({ ...operation, key: opened.key ?? $('key').value, if: opened.index })
-    $('editor').close()
+    if (opened === written) $('editor').close()
     $('editor').dispatchEvent(new Event('applied'))
   } catch (error) {
+    if (opened !== written) return
     $('edit-error').textContent = describeWriteError(error)
+    enableControls({ isWriting: false })
   }
 }
 
@@ -54,6 +69,12 @@ function describeWriteError(error) {
   return `${cause} Your change was not applied.`
 }
 
+// The first half of a double click may open the dialog, and the second half must not press whatever button appears there.
+$('editor').addEventListener('click', (event) => {
+  if (event.detail < 2) return
+  event.preventDefault()
+  event.stopPropagation()
+}, { capture: true })
 $('edit').addEventListener('submit', (event) => {
   event.preventDefault()
   write({ op: 'set', value: $('value').value, ttl: opened.ttl })

@@ -64,20 +64,28 @@ func (p *Page) Click(selector string) {
 	p.Drag(x, y, x, y)
 }
 
+// EndDoubleClick lets the second half of a double click land on an element.
+func (p *Page) EndDoubleClick(selector string) {
+	p.t.Helper()
+	x, y := p.Find(selector).Centre()
+	p.mouse("mousePressed", "left", x, y, 2)
+	p.mouse("mouseReleased", "left", x, y, 2)
+}
+
 // Drag presses the mouse at one point and releases it at another.
 func (p *Page) Drag(fromX, fromY, toX, toY float64) {
 	p.t.Helper()
-	p.mouse("mouseMoved", "none", fromX, fromY)
-	p.mouse("mousePressed", "left", fromX, fromY)
+	p.mouse("mouseMoved", "none", fromX, fromY, 1)
+	p.mouse("mousePressed", "left", fromX, fromY, 1)
 	if fromX != toX || fromY != toY {
-		p.mouse("mouseMoved", "left", toX, toY)
+		p.mouse("mouseMoved", "left", toX, toY, 1)
 	}
-	p.mouse("mouseReleased", "left", toX, toY)
+	p.mouse("mouseReleased", "left", toX, toY, 1)
 }
 
-func (p *Page) mouse(kind, button string, x, y float64) {
+func (p *Page) mouse(kind, button string, x, y float64, clickCount int) {
 	p.t.Helper()
-	p.call("Input.dispatchMouseEvent", map[string]any{"type": kind, "button": button, "x": x, "y": y, "clickCount": 1}, nil)
+	p.call("Input.dispatchMouseEvent", map[string]any{"type": kind, "button": button, "x": x, "y": y, "clickCount": clickCount}, nil)
 }
 
 // codes are those of keys that write no text.
