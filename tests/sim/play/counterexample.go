@@ -22,11 +22,7 @@ go test ./tests/scripts -run TestScripts/99-found/01 -rewrite
 
 -rewrite adds the output. With -lanes instead, the test draws the script.
 
-To play it in the browser:
-
-%s
-
-%s%s`
+%s%s%s`
 
 // Counterexample plays a script, and returns the report on its failure. origin is a sentence that says how the
 // script was found. If the script does not fail, the result is only its diagram.
@@ -38,9 +34,12 @@ func (s Script) Counterexample(origin string) string {
 	steps := len(s) - 1 // The "cluster" command does not count.
 	fileName := fileNameFor(f.Check)
 	fileText := s.File(origin, f)
-	browserCommand := s.Playground()
+	browserHelp := ""
+	if steps > 0 { // The browser plays no recovery, so it would show only a new cluster.
+		browserHelp = "To play it in the browser:\n\n" + s.Playground() + "\n\n"
+	}
 	details := s.whereItFails(f)
-	return fmt.Sprintf(counterexampleFormat, steps, fileName, fileText, browserCommand, diagram, details)
+	return fmt.Sprintf(counterexampleFormat, steps, fileName, fileText, browserHelp, diagram, details)
 }
 
 var nonAlphanumeric = regexp.MustCompile(`[^a-z0-9]+`)
