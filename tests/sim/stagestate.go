@@ -35,9 +35,9 @@ type ServerState struct {
 	Standing string        `json:"standing,omitempty"` // "learner", "removed" or "no member", unless it is a voter
 	Timer    TimerState    `json:"timer,omitzero"`     // zero unless its election timer runs
 
-	MayCampaign     bool `json:"-"` // whether it is a voter, or does not know that its removal is committed
-	IsTransferring  bool `json:"-"` // whether it is transferring its leadership
-	IsReconfiguring bool `json:"-"` // whether a change of the members is queued, or not known to be committed
+	MayCampaign     bool `json:"mayCampaign,omitempty"`  // whether it is a voter, or does not know that its removal is committed
+	IsTransferring  bool `json:"transferring,omitempty"` // whether it is transferring its leadership
+	IsReconfiguring bool `json:"-"`                      // whether a change of the members is queued, or not known to be committed
 }
 
 // TimerState describes an election timer, in ticks.

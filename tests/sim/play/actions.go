@@ -113,6 +113,19 @@ func parseCrash(w *words) action {
 	return forServers(w.servers(), func(s *sim.Stage, n int) { s.Crash(n, policy) })
 }
 
+// parseStart parses a command such as "start n3 noticed".
+func parseStart(w *words) action {
+	isNoticed := w.flag("noticed")
+	return forServers(w.servers(), func(s *sim.Stage, n int) {
+		s.Start(n)
+		for peer := 1; peer <= s.Servers(); peer++ {
+			if isNoticed && !s.IsCut(peer, n) {
+				s.Reconnect(peer, n) // The link is whole, so this only ends the lost requests.
+			}
+		}
+	})
+}
+
 // parseSet parses a write such as "set n1 x=1 ttl=30" or "set n1 x=1 session=2 slot=0 seq=1".
 func parseSet(w *words) action {
 	n := w.server()

@@ -85,7 +85,8 @@ import "dbdb/tests/sim"
 //	crash N…             crashes the machine, which loses its unsynced writes
 //	crash N… keeping     crashes the machine, but keeps its unsynced writes
 //	crash N… killed      kills only the process, so unsynced writes stay readable until the next crash
-//	start N…             restarts a crashed server
+//	start N…             restarts a crashed server; a leader resends lost entries only after expire
+//	start N… noticed     also makes the requests time out that the server never answered
 //	wipe N…              destroys the disk, and starts a server with a new name on the same machine
 //	destroy N…           destroys the disk, and starts no other server
 //
@@ -153,7 +154,7 @@ var commands = map[string]syntax{
 	"sync":    onServers((*sim.Stage).Sync),
 	"fast":    onServers((*sim.Stage).Fast),
 	"crash":   {"n1 … [keeping or killed]", parseCrash},
-	"start":   onServers((*sim.Stage).Start),
+	"start":   {"n1 … [noticed]", parseStart},
 	"wipe":    onServers((*sim.Stage).Wipe),
 	"destroy": onServers((*sim.Stage).Destroy),
 

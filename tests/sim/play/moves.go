@@ -86,7 +86,7 @@ func (m *serverMoves) offerAll(nextValue int) {
 	}
 	name := serverName(m.server.Number)
 	if !m.server.Up {
-		m.offer("start", "start "+name)
+		m.offer("start", "start "+name+" noticed")
 		return
 	}
 	write := fmt.Sprintf("x=%d", nextValue)

@@ -48,6 +48,7 @@ func TestSite(t *testing.T) {
 		v.click("[data-predict='unbuildable/unsafe']")
 		assert.Contains(t, v.Text("#change-unbuildable [role=alert]"), `no mutant "unbuildable"`)
 	})
+	t.Run("has a Next that comes to rest", func(t *testing.T) { followNext(t, site) })
 	t.Run("runs by itself", func(t *testing.T) { watchAFailover(t, site) })
 	t.Run("has none of a student's functions", func(t *testing.T) {
 		var message string

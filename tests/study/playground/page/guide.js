@@ -18,7 +18,7 @@ export function upcoming(play) {
     return { command: next.cmd, title: play.waves && 'skip to the result', messages: new Set(arriving) }
   }
   if (source || film.broken) return { ...nextScenario(play), messages: new Set() }
-  const { command, reason } = suggest(film)
+  const { command, reason } = suggest(film.steps)
   const label = command?.match(/^deliver (\w+)/)?.[1]
   const arriving = film.steps[at].way.filter((m) => m.label === label).map((m) => m.id)
   return { command, reason: !puzzle && reason, messages: new Set(arriving) }
@@ -42,79 +42,112 @@ function nextScenario({ source, scripts, puzzle, puzzles }) {
   return { link: '#questions', title: 'choose a question' }
 }
 
-// suggest returns a command and the reason for it. The suggestions elect a leader and commit a first
-// write. When nothing is left to suggest, the result has only a reason.
-function suggest(film) {
-  const now = analyze(film)
-  const challenge = { reason: 'Now try to lose an acknowledged write: crash servers, partition the network, drop messages.' }
-  return suggestDelivery(now) ?? suggestElection(now) ?? suggestWrite(now) ?? challenge
-}
-
-// isRelevant reports whether a request or its reply is still worth delivering. The requester must still
-// have the role that sends such requests. Its term must also equal the message's term, unless the
-// message belongs to a pre-vote.
-function isRelevant({ label, from, to, term }, servers) {
-  const requester = servers[(label.endsWith('Reply') ? to : from) - 1]
-  if (label.startsWith('PreVote')) return requester.role === 'pre-candidate'
-  const role = label.includes('Vote') ? 'candidate' : 'leader'
-  return requester.term === term && requester.role === role
-}
-
-// analyze summarizes the last step of a film:
+// suggest returns a command and the reason for it. When nothing can help anymore, the result has only a reason.
 //
-//   messages    the relevant messages in flight
-//   reachable   a function that lists the running servers to which a server can send, itself included
-//   withQuorum  the running servers that can reach a majority
-//   leader      the leader with the highest term in withQuorum, if there is one
-//   hasWrite    whether the script contains a write
-function analyze({ steps }) {
-  const { servers, way: inFlight, cuts } = steps.at(-1)
-  const all = servers.map((s, k) => ({ ...s, number: k + 1 }))
-  const running = all.filter(isUp)
-  const reachable = (a) => running.filter((b) => !cuts.some(([from, to]) => from === a.number && to === b.number))
-  const reachableVoters = (a) => reachable(a).filter((b) => a.voters?.includes(b.name))
-  const withQuorum = running.filter((s) => reachableVoters(s).length >= s.quorum)
-  const [leader] = withQuorum.filter((s) => s.role === 'leader').sort((a, b) => b.term - a.term)
-  const messages = inFlight.filter((m) => isRelevant(m, servers))
-  const hasWrite = steps.some((s) => s.cmd.startsWith('set '))
-  return { messages, reachable, withQuorum, leader, hasWrite }
+// To come to rest, Next counts the timers that it has fired in vain. It starts over after progress, and after a move
+// that it would not have made itself.
+function suggest(steps) {
+  let fired = 0
+  let suggestion = {}
+  steps.forEach((step, k) => {
+    const wasInVain = step.cmd === suggestion.command && progressOf(step) === progressOf(steps[k - 1])
+    if (!wasInVain) fired = 0
+    else if (!step.cmd.startsWith('deliver')) fired++
+    const now = analyze(step)
+    suggestion = suggestDelivery(now) ?? suggestWrite(now) ?? helpfulTimers(now)[fired] ?? { reason: explainRest(now) }
+  })
+  return suggestion
 }
 
-function suggestDelivery({ messages }) {
-  const reasons = {
-    PreVote: 'In a pre-vote, a server checks whether it could win an election. Deliver its requests.',
-    PreVoteReply: 'If a quorum would vote for it, it starts the election.',
-    RequestVote: 'A candidate needs votes from a quorum: a majority of the servers. Deliver its requests.',
-    RequestVoteReply: 'The replies are in flight. With the votes of a quorum, the candidate may lead.',
-    AppendEntries: 'The leader replicates its log with AppendEntries. Deliver the requests.',
-    AppendEntriesReply: 'A follower may acknowledge an entry once it is on disk. The leader may commit an entry of its own term when a quorum has it.',
-  }
-  const label = Object.keys(reasons).find((key) => messages.some((m) => m.label === key))
-  return label && { command: `deliver ${label}`, reason: reasons[label] }
-}
+// progressOf leaves out the terms, because failed elections can raise them for ever.
+const progressOf = ({ servers, clients }) => JSON.stringify([clients, servers.map((s) => [s.role === 'leader', s.log, s.commit])])
 
-// suggestElection suggests an election timeout if there is no leader. Among the servers that can reach
-// a majority, it picks the server with the most up-to-date log, so that the election restriction
-// (§5.4.1) does not make the others deny their votes.
-function suggestElection({ withQuorum, leader }) {
-  if (leader) return
+// isUpToDate is the election restriction (§5.4.1).
+function isUpToDate(candidate, voter) {
   const lastTerm = (s) => s.log.at(-1)?.t ?? 0
-  const [best] = withQuorum.sort((a, b) => lastTerm(b) - lastTerm(a) || b.log.length - a.log.length)
-  return best && {
-    command: `timeout ${best.name}`,
-    reason: 'The cluster needs a leader. The first server whose election timeout expires becomes a candidate.',
-  }
+  if (lastTerm(candidate) !== lastTerm(voter)) return lastTerm(candidate) > lastTerm(voter)
+  return candidate.log.length >= voter.log.length
 }
 
-// suggestWrite suggests a first write, and then heartbeats until the followers know that it is committed.
-function suggestWrite({ messages, leader, reachable, hasWrite }) {
-  if (!leader) return
-  if (!hasWrite) return { command: `set ${leader.name} x=1`, reason: `${leader.name} is the leader. Send it a write.` }
-  const someFollowerLags = reachable(leader).some((s) => !s.standing && s.commit < leader.commit)
-  if (!someFollowerLags) return
-  const isAnnounced = messages.some((m) => m.label === 'Heartbeat' && m.text.endsWith(`commit ${leader.commit}`))
-  return {
-    command: isAnnounced ? 'deliver Heartbeat' : `heartbeat ${leader.name}`,
-    reason: `The leader has committed up to entry ${leader.commit}. Heartbeats carry its commit index to the followers.`,
+// analyze adds these fields to a step:
+//
+//   leaders     the servers that act as leaders
+//   leader      one of them that reaches a majority, if there is one
+//   electable   without such a leader, the servers that could win an election
+//   waiting     a client that waits for its response, if there is one
+//   isLagging   whether a follower lacks entries, although its leader reaches it
+function analyze(step) {
+  const { servers, cuts, clients } = step
+  const isCut = (a, b) => cuts.some(([from, to]) => servers[from - 1] === a && servers[to - 1] === b)
+  // A server with a slow disk can neither vote nor acknowledge an entry.
+  const responsive = servers.filter((s) => isUp(s) && !s.slow)
+  const reached = (a) => responsive.filter((b) => !isCut(a, b) && !isCut(b, a))
+  const reachedVoters = (a) => reached(a).filter((b) => a.voters.includes(b.name))
+  const couldWin = (a) => reachedVoters(a).filter((voter) => isUpToDate(a, voter)).length >= a.quorum
+  const lacksEntries = (a, b) => a.peers?.some((peer) => peer.name === b.name && peer.match < a.log.length)
+
+  const leaders = servers.filter((s) => s.role === 'leader')
+  const leader = leaders.find((s) => reachedVoters(s).length >= s.quorum)
+  const electable = leader ? [] : responsive.filter((s) => s.mayCampaign && couldWin(s))
+  const waiting = clients.find((c) => c.outcome === 'waiting' && !c.retried)
+  const isLagging = leaders.some((a) => reached(a).some((b) => lacksEntries(a, b)))
+  return { ...step, leaders, leader, electable, waiting, isLagging }
+}
+
+// deliveryReasons must also hold for a message whose election or leadership is over.
+const deliveryReasons = {
+  PreVote: 'In a pre-vote, a server checks whether it could win an election. Deliver the requests.',
+  PreVoteReply: 'A server starts an election only if a quorum would vote for it.',
+  RequestVote: 'A candidate needs votes from a quorum: a majority of the servers. Deliver the requests.',
+  RequestVoteReply: 'The replies are in flight. With the votes of a quorum, a candidate may lead.',
+  AppendEntries: 'A leader replicates its log with AppendEntries. Deliver the requests.',
+  AppendEntriesReply: 'A follower may acknowledge an entry once it is on disk. A leader may commit an entry of its own term when a quorum has it.',
+  Heartbeat: 'From a heartbeat, a follower can learn who leads, and which of its entries are committed.',
+  HeartbeatReply: 'A reply tells a leader whether its term is still the latest.',
+}
+
+// suggestDelivery starves no message, because it always includes the oldest.
+function suggestDelivery({ way: [oldest] }) {
+  return oldest && { command: `deliver ${oldest.label}`, reason: deliveryReasons[oldest.label] ?? 'Deliver the oldest messages.' }
+}
+
+function suggestWrite({ servers, clients, leader }) {
+  const hasLatestTerm = leader && servers.every((s) => s.term <= leader.term)
+  if (!hasLatestTerm || clients.some(isWrite)) return
+  return { command: `set ${leader.name} x=1`, reason: `${leader.name} is the leader. Send it a write.` }
+}
+
+const isWrite = (client) => /^(write|retry)/.test(client.request)
+
+// helpfulTimers suggests the timers that could help, in the order in which to try them. A candidate gets several turns,
+// because it may first have to learn the latest term, or outlast the old leader.
+function helpfulTimers(now) {
+  const { leaders, electable } = now
+  const need = leaders.length > 0 ? 'No leader can commit.' : 'The cluster needs a leader.'
+  const timeout = (s) => ({ command: `timeout ${s.name}`, reason: `${need} The first server whose election timeout expires asks for votes.` })
+  const heartbeat = (s) => ({ command: `heartbeat ${s.name}`, reason: 'A leader sends heartbeats regularly, with its term and its commit index.' })
+  const timeouts = electable.map(timeout)
+  return [timeouts, timeouts, leaders.map(heartbeat), suggestWait(now) ?? [], timeouts].flat()
+}
+
+function suggestWait({ leaders, electable, waiting, isLagging }) {
+  const reason = 'Let time pass. A server stops waiting for another server only after a timeout.'
+  // This is long enough for a leader to step down without a quorum, or to give up a leadership transfer.
+  if (electable.length > 0 || leaders.some((s) => s.transferring)) return { command: 'run 160', reason }
+  // This is long enough to resend lost requests. In a longer time, a server that is cut off could depose every leader.
+  if (waiting || isLagging) return { command: 'run 20', reason }
+}
+
+function explainRest({ servers, clients, leader, waiting }) {
+  if (!leader) {
+    const remedy = 'A server does not count while it is down or cut off, or while its disk is slow.'
+    return `No leader has a majority, and no server can win one, so ${waiting ? 'a client waits' : 'no write can commit'}. ${remedy}`
   }
+  if (waiting) {
+    const { name, slow } = servers[waiting.server - 1]
+    return `A client waits, because ${name} ${slow ? 'has a slow disk' : 'cannot confirm its request with a majority'}.`
+  }
+  const isAcknowledged = clients.some((c) => isWrite(c) && c.outcome === 'acknowledged')
+  if (!isAcknowledged) return `No write is acknowledged yet. Send one to ${leader.name}.`
+  return 'Now try to lose an acknowledged write: crash servers, partition the network, drop messages.'
 }

@@ -18,8 +18,10 @@ export function serverMoves(number, nextCommand) {
   const moves = play.film.steps[play.at].moves.filter((move) => move.at === number)
   const firstColumn = play.mode === 'manual' ? 1 : 2
   const hasColumn = (move) => !phone.matches && columns[nameOf(move)] >= firstColumn
+  // A scenario starts a server without the option noticed, and the button must not leave that scenario.
+  const commandOf = (move) => (move.cmd === `${nextCommand} noticed` ? nextCommand : move.cmd)
   const button = (move) => el('button', {
-    class: move.cmd === nextCommand && 'expected', 'data-cmd': move.cmd, 'data-of': `n${number}`,
+    class: commandOf(move) === nextCommand && 'expected', 'data-cmd': commandOf(move), 'data-of': `n${number}`,
     style: hasColumn(move) && `grid-column:${columns[nameOf(move)]}`,
   }, move.label)
   const inMenu = moves.filter((move) => !hasColumn(move))
