@@ -3,6 +3,7 @@ package testkit
 import (
 	"log/slog"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -33,6 +34,19 @@ func WriteFile(t testing.TB, path, text string) {
 	t.Helper()
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
+	}
+}
+
+// CommitAll turns the working directory into a git repository whose HEAD has all its files.
+func CommitAll(t testing.TB) {
+	t.Helper()
+	if _, err := exec.LookPath("git"); err != nil {
+		t.Skip("needs git")
+	}
+	git := exec.Command("sh", "-c", "git init && git add . && git -c user.name=test -c user.email= commit -m test")
+	git.Env = []string{"PATH=" + os.Getenv("PATH")} // The user's settings could ask for a signature, or name another repository.
+	if out, err := git.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
 	}
 }
 

@@ -3,8 +3,10 @@ package mutant
 import (
 	"bytes"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 )
 
 // With make learn, a student writes a function in the StudentFile of its package. The shipped
@@ -36,6 +38,22 @@ func Disable(text, method string) string {
 
 // Shipped undoes Disable for all methods.
 func Shipped(text string) string { return disabled.ReplaceAllString(text, "${1}${3}${2}") }
+
+// EditedFiles returns the files of the core that differ from git's HEAD by more than the course's own changes. A
+// forgotten edit there changes the verdicts of the course, and the lessons. Without git, it returns no files.
+func EditedFiles() (files []string) {
+	diff := exec.Command("git", "diff", "--name-only", "--relative", "HEAD", "--",
+		"raft/*.go", "kvstore/*.go", ":!raft/node", ":!kvstore/cluster", ":!*_test.go", ":!*/"+StudentFile)
+	paths, _ := diff.Output()
+	for _, path := range strings.Fields(string(paths)) {
+		committed, _ := exec.Command("git", "show", "HEAD:./"+path).Output()
+		current, _ := os.ReadFile(path)
+		if Shipped(string(current)) != Shipped(string(committed)) {
+			files = append(files, path)
+		}
+	}
+	return files
+}
 
 // filesWithExercises returns the files that have a disabled method.
 func filesWithExercises() (files []string) {

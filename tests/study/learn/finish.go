@@ -38,6 +38,7 @@ func (s *session) finishChapter() error {
 
 func (s *session) failChapter(failures []*grade.Grade) {
 	_ = grade.PrintText(s.out, failures) // Its error only says that there are failures.
+	s.print(editsNotice())
 	s.printf("Correct the code, save, and press Enter again. For hints, quit and run make learn RULE=%s.\n",
 		failures[0].Exercise)
 	if s.next() != nil {

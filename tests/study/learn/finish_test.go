@@ -1,10 +1,12 @@
 package main
 
 import (
+	"os"
 	"strings"
 	"testing"
 
 	"dbdb/tests/study/learn/course"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -65,4 +67,22 @@ func TestTheCourseEndsWithoutTheOptionalExercises(t *testing.T) {
 	s, out := sessionAfter(t, raftCourse.MainPath())
 	s.passChapter()
 	assert.Contains(t, out.String(), "the end of the course")
+}
+
+// In the student's folder nothing compiles, so each verdict is a failure.
+func TestAFailureNamesAForgottenEditButNoChangeOfTheCourse(t *testing.T) {
+	s, _ := newTestSession(t, "\n")
+	out := &strings.Builder{}
+	s.out = out
+	testkit.CommitAll(t)
+	require.NoError(t, s.start(nil))
+	s.showVerdict()
+	assert.NotContains(t, out.String(), "is edited")
+
+	writeFile(t, "raft/rules.go", read(t, "raft/rules.go")+"var forgotten int\n")
+	s.showVerdict()
+	assert.Contains(t, out.String(), "git diff HEAD -- raft/rules.go\n")
+
+	require.NoError(t, os.RemoveAll(".git"))
+	assert.Empty(t, editsNotice())
 }

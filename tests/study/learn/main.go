@@ -87,7 +87,11 @@ func run(o options) error {
 	defer os.RemoveAll(tempDir)
 	if isGrading {
 		grader := grade.Grader{Judge: judge.New(ctx, tempDir), Book: book}
-		return printGrades(ctx, grader, o, selected)
+		err := printGrades(ctx, grader, o, selected)
+		if err != nil && len(mutant.StudentFiles(".")) > 0 { // Without such files, the edits are what was judged.
+			fmt.Fprint(os.Stderr, editsNotice())
+		}
+		return err
 	}
 	if o.rule == "" {
 		selected = nil // The session resumes where the student left off.

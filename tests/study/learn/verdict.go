@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"dbdb/tests/mutants/mutant"
 	"dbdb/tests/study/learn/course"
 	"dbdb/tests/study/learn/display"
 	"dbdb/tests/study/learn/judge"
@@ -29,6 +30,7 @@ func (s *session) showVerdict() {
 	switch {
 	case err != nil:
 		s.print(display.Error(err))
+		s.print(editsNotice())
 		s.showKeys()
 	case s.book.IsEmpty(s.current):
 		s.printf("✗ %s is empty. Its comment is the specification.\n", s.current.Name)
@@ -36,11 +38,21 @@ func (s *session) showVerdict() {
 	case finding != nil:
 		s.printf("✗ %s\n", s.current.Name)
 		s.print(display.Finding(finding, raftCourse, s.book.ChapterReached()))
+		s.print(editsNotice())
 		s.showKeys()
 	default:
 		s.isCorrect = true
 		s.showSuccess()
 	}
+}
+
+// editsNotice accompanies a failure, for which a student's function may not be to blame. It is empty if the core is unedited.
+func editsNotice() string {
+	files := strings.Join(mutant.EditedFiles(), " ")
+	if files == "" {
+		return ""
+	}
+	return fmt.Sprintf("The shipped code is edited too, which may be the cause: git diff HEAD -- %s\n", files)
 }
 
 // judgeCurrent returns a counterexample to the current exercise, or nil if its function is correct or empty.

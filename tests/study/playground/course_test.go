@@ -16,6 +16,7 @@ import (
 	"testing/fstest"
 
 	"dbdb/tests/mutants/mutant"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -136,6 +137,20 @@ func TestTheLinkAfterADirectEditPlaysOnThatEdit(t *testing.T) {
 	assert.Contains(t, v.Text("#telling"), "Leader Completeness")
 }
 
+func TestLessonsNameAForgottenEdit(t *testing.T) {
+	v := visit(t, serveHere(t)) // This skips the test before the project is copied.
+	enterCopyOfData(t)
+	testkit.CommitAll(t)
+	applyByHand(t, "vote-forgotten-on-step-down")
+	server := httptest.NewServer(newServer(snapshotSources(), shippedCore))
+	t.Cleanup(server.Close)
+
+	v.Visit(server.URL + "/#lessons/01/3")
+	v.await()
+	assert.Equal(t, "on your edit of raft/raft.go", v.Text("#own"))
+	v.Picture("edited.png")
+}
+
 func TestTheCodePaneSpoilsNoExercise(t *testing.T) {
 	const header = "func (r *Raft) vote(a RequestVoteArgs) bool {\n"
 	const rules = "func (r *Raft) _(t Term) { // observeTerm is in exercises.go\n}\n" + header + "\tr.votedFor = theAnswer\n}\n"
@@ -155,7 +170,7 @@ func TestTheCodePaneSpoilsNoExercise(t *testing.T) {
 		v.await()
 		v.click("[data-pane=why]")
 		v.Await("Boolean(document.querySelector('#code pre'))")
-		assert.Equal(t, "on your own functions", v.Text("#own"))
+		assert.Regexp(t, "^on your own functions", v.Text("#own"))
 		assert.Contains(t, v.Text("#code"), c.shown, name)
 		assert.NotContains(t, v.Text("#code"), "theAnswer", name)
 	}

@@ -275,6 +275,11 @@ func TestVoteForTheSecondCandidateIsToldOnce(t *testing.T) {
 	assert.NotContains(t, v.Text("#telling"), "votes for", "the summary repeats the line")
 }
 
+func TestBothDecisionsOfAServerAreTold(t *testing.T) {
+	v := visit(t, serveHere(t)+"#election/08/9")
+	assert.Regexp(t, `n2 refuses.*n2 votes for n3`, v.Text("#telling"))
+}
+
 func TestEveryDeletionIsTold(t *testing.T) {
 	v := visit(t, serveHere(t)+"#free/2/cluster+3+n1=(1,2,4)+n2=(1,3)+n3=(1,2,2)/timeout+n1/settle")
 	assert.Contains(t, v.Text("#servers"), "n2 deletes from entry 2 on")
