@@ -11,24 +11,40 @@ import (
 	"context"
 	"os"
 	"os/signal"
+	"sync/atomic"
 	"syscall"
 
 	"dbdb/cmd/dbdb/cli"
+	"dbdb/cmd/dbdb/client"
+	"dbdb/cmd/dbdb/internal/supervisor"
 )
 
 func main() {
 	ctx, cancel := context.WithCancel(context.Background())
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM)
+	var isInterrupted atomic.Bool
 	go func() {
-		<-signals
+		isInterrupted.Store(<-signals == syscall.SIGINT)
 		cancel()
 		// On a second signal, exit without waiting for requests in flight. Shells report a signal as 128 plus its
 		// number.
 		s, ok := (<-signals).(syscall.Signal)
 		if ok {
-			os.Exit(128 + int(s))
+			exit(128+int(s), s == syscall.SIGINT)
 		}
 	}()
-	os.Exit(run(ctx, network{}, os.Args[1:], os.Environ(), cli.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}))
+	code := run(ctx, network{}, os.Args[1:], os.Environ(), cli.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
+	exit(code, isInterrupted.Load())
+}
+
+// exit ends the process. After Ctrl-C, a script must not continue without the command for which dbdb lock has waited.
+// Once that command runs, package supervisor handles the signals instead of main.
+func exit(code int, isInterrupted bool) {
+	args := os.Args[1:]
+	command := args[client.CommandAt(args):]
+	if isInterrupted && len(command) > 0 && command[0] == "lock" {
+		supervisor.DieOfCtrlC()
+	}
+	os.Exit(code)
 }

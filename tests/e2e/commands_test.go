@@ -41,6 +41,18 @@ func TestCtrlCEndsALoopOfCommandsWithALock(t *testing.T) {
 	assert.Equal(t, "free\n", onTerminal(t, s, "dbdb lock --try job echo free"))
 }
 
+func TestCtrlCEndsAScriptThatWaitsForALock(t *testing.T) {
+	t.Parallel()
+	s := startSingleNode(t)
+	script := s.script("dbdb set job held; dbdb lock job true; echo next step")
+	terminal, screen := startOnTerminal(t, script)
+	testkit.Eventually(t, "the script waits", func() bool { return strings.Contains(screen.String(), "waiting") })
+
+	_, err := terminal.Write([]byte{3})
+	require.NoError(t, err)
+	assert.ErrorContains(t, script.Wait(), "interrupt")
+}
+
 // As with less at the end of a pipe, or when ssh asks for a password.
 func TestAllOfAPipelineWithALockReadTheTerminal(t *testing.T) {
 	t.Parallel()

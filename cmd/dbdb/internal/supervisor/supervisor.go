@@ -155,15 +155,27 @@ func isInForeground() bool {
 	return err == nil && group == syscall.Getpgrp()
 }
 
-// Close stops catching signals. If SIGINT ended the command, it ends this process the same way: otherwise a
-// calling script would continue after Ctrl-C.
+// Close stops catching signals. If SIGINT ended the command, it ends this process the same way.
 func (c *Command) Close() {
 	signal.Stop(c.signals)
 	close(c.signals)
 	_ = c.conn.Close()
 	if c.interrupted.Load() && c.guard.ProcessState.ExitCode() == 128+int(syscall.SIGINT) {
-		signal.Reset(syscall.SIGINT)
-		_ = syscall.Kill(os.Getpid(), syscall.SIGINT)
-		time.Sleep(time.Second)
+		dieOfSIGINT()
 	}
+}
+
+// DieOfCtrlC ends this process with SIGINT, if a terminal may have sent that signal. PID 1 cannot die of its own
+// signal, and Go would then exit with code 2.
+func DieOfCtrlC() {
+	if isInForeground() && os.Getpid() != 1 {
+		dieOfSIGINT()
+	}
+}
+
+// dieOfSIGINT lets Ctrl-C stop a calling script. After any exit code, even 130, bash would run the script's next step.
+func dieOfSIGINT() {
+	signal.Reset(syscall.SIGINT)
+	_ = syscall.Kill(os.Getpid(), syscall.SIGINT)
+	time.Sleep(time.Second)
 }
