@@ -23,6 +23,7 @@ func setCommand(c *client) Command {
 	return Command{
 		Name:  "set",
 		words: "<key> [<value>]",
+		takes: cli.KeyAndValue,
 		Help:  "set a key (reads stdin if the value is omitted)",
 		flags: []cli.Flag{ifFlag(&s.ifIndex), {
 			Name: "ttl", Value: "<time>", Set: cli.Parsed(&s.ttl, seconds),
