@@ -57,6 +57,11 @@ func TestNodesAskForTokensOverHTTPS(t *testing.T) {
 		assert.Equal(t, exitFailure, code)
 		assert.Contains(t, stderr, "--tls-ca")
 
+		otherCA, _ := writeCertificate(t, t.TempDir())
+		_, _, stderr = command("get", "x", "--tls-ca", otherCA)
+		assert.Contains(t, stderr, "x509")
+		assert.NotContains(t, stderr, "another node")
+
 		status, answer := node2.call("GET", "/get?key=x", "")
 		assert.Equal(t, http.StatusBadRequest, status)
 		assert.Equal(t, "this node speaks HTTPS\n", answer)

@@ -68,6 +68,13 @@ func signalFakeNode(t *testing.T, cmd *exec.Cmd, name string, sig syscall.Signal
 	return pid
 }
 
+// A student's Raft may never get as far as the welcome.
+func TestMakeRunNamesSeparateDataAtItsStart(t *testing.T) {
+	cmd := runScript(t, `exec "$1" "$2" false data/learn`)
+	_, screen := startOnTerminal(t, cmd)
+	testkit.Eventually(t, "the script names its data", func() bool { return strings.Contains(screen.String(), "in data/learn") })
+}
+
 func TestLogOfMakeRunSurvivesCtrlBackslash(t *testing.T) {
 	if signal.Ignored(os.Interrupt) {
 		t.Skip("a background job ignores Ctrl-C")

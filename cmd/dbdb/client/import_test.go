@@ -87,6 +87,8 @@ func TestImportTakesLinesWithOtherFields(t *testing.T) {
 		n := newNode(t)
 		// This is what jq '{key,value,ttl}' makes of a key and a marker.
 		n.pipeOK(`{"key":"a","value":"1","ttl":null} {"key":null,"value":null,"ttl":null}`, "import")
+		n.pipeOK(`{"key":"from-redis","value":"1","ttl":-1}`, "import")
+		assert.Equal(t, "1", n.ok("get", "from-redis"))
 		// A line with "flags" is taken for Consul's only if its value is text in base64.
 		n.pipeOK(`{"key":"b","value":"true","flags":0}`, "import")
 		assert.Equal(t, "1", n.ok("get", "a"))
