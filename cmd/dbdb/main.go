@@ -41,10 +41,9 @@ func main() {
 // exit ends the process. After Ctrl-C, a script must not continue without the command for which dbdb lock has waited.
 // Once that command runs, package supervisor handles the signals instead of main.
 func exit(code int, isInterrupted bool) {
-	args := os.Args[1:]
-	command := args[client.CommandAt(args):]
-	if isInterrupted && len(command) > 0 && command[0] == "lock" {
-		supervisor.DieOfCtrlC()
+	command := os.Args[1+client.CommandAt(os.Args[1:]):]
+	if isInterrupted && len(command) > 0 && command[0] == "lock" && supervisor.IsInForeground() {
+		supervisor.DieOfSIGINT()
 	}
 	os.Exit(code)
 }

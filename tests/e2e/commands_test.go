@@ -53,6 +53,16 @@ func TestCtrlCEndsAScriptThatWaitsForALock(t *testing.T) {
 	assert.ErrorContains(t, script.Wait(), "interrupt")
 }
 
+func TestLockAsPID1ReportsSIGINTAs130(t *testing.T) {
+	const asPID1 = "unshare --map-root-user --pid --fork --mount-proc "
+	if exec.Command("sh", "-c", asPID1+"true").Run() != nil {
+		t.Skip("needs PID namespaces")
+	}
+	script := startSingleNode(t).script(asPID1 + `dbdb lock job sh -c 'kill -INT 1; exec sleep 60'`)
+	script.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // Without a terminal, dbdb lock forwards the signal.
+	assert.EqualError(t, script.Run(), "exit status 130")
+}
+
 // As with less at the end of a pipe, or when ssh asks for a password.
 func TestAllOfAPipelineWithALockReadTheTerminal(t *testing.T) {
 	t.Parallel()

@@ -141,11 +141,12 @@ func (c *Command) forwardSignals() {
 		case syscall.SIGINT:
 			c.interrupted.Store(true)
 		}
-		c.send(request{Signal: s.(syscall.Signal), Foreground: isInForeground()})
+		c.send(request{Signal: s.(syscall.Signal), Foreground: IsInForeground()})
 	}
 }
 
-func isInForeground() bool {
+// IsInForeground reports whether Ctrl-C at a terminal would reach this process.
+func IsInForeground() bool {
 	terminal, err := os.Open("/dev/tty")
 	if err != nil {
 		return false
@@ -161,20 +162,15 @@ func (c *Command) Close() {
 	close(c.signals)
 	_ = c.conn.Close()
 	if c.interrupted.Load() && c.guard.ProcessState.ExitCode() == 128+int(syscall.SIGINT) {
-		dieOfSIGINT()
+		DieOfSIGINT()
 	}
 }
 
-// DieOfCtrlC ends this process with SIGINT, if a terminal may have sent that signal. PID 1 cannot die of its own
-// signal, and Go would then exit with code 2.
-func DieOfCtrlC() {
-	if isInForeground() && os.Getpid() != 1 {
-		dieOfSIGINT()
+// DieOfSIGINT lets Ctrl-C stop a calling script. After any exit code, even 130, bash would run the script's next step.
+func DieOfSIGINT() {
+	if os.Getpid() == 1 { // PID 1 cannot die of its own signal, and Go would then exit with the code of a usage error.
+		return
 	}
-}
-
-// dieOfSIGINT lets Ctrl-C stop a calling script. After any exit code, even 130, bash would run the script's next step.
-func dieOfSIGINT() {
 	signal.Reset(syscall.SIGINT)
 	_ = syscall.Kill(os.Getpid(), syscall.SIGINT)
 	time.Sleep(time.Second)
