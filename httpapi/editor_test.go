@@ -128,6 +128,14 @@ func TestWebUIWritesNothingAtADoubleClickOnAKey(t *testing.T) {
 	assert.Zero(t, heldRequests(p), "writes")
 }
 
+func TestWebUIOpensNoKeyAtADoubleClickInTheDialog(t *testing.T) {
+	p := listKeys(t, nodeWithKey(t, "a").URL)
+	holdRequests(p, "/get")
+
+	p.EndDoubleClick("#list button")
+	assert.Zero(t, heldRequests(p), "reads")
+}
+
 func TestWebUIKeepsTypedTextFromALateRead(t *testing.T) {
 	p := listKeys(t, nodeWithKey(t, "a").URL)
 	holdRequests(p, "/get")

@@ -10,7 +10,7 @@ let opened
 
 export function editNewKey(prefix) {
   opened = { index: 0 }
-  showEditor({ key: prefix, isNew: true })
+  showEditor({ key: prefix })
 }
 
 export async function editKey(key) {
@@ -19,14 +19,13 @@ export async function editKey(key) {
   const { index, ttl, value, problem } = await fetchKey(key).catch(() => ({ index: 0, problem: 'The node did not respond.' }))
   if (opened !== asked) return
   opened = { key, index, ttl }
-  showEditor({ key: keyLabel(key), isNew: false, value, ttl, problem })
+  showEditor({ key: keyLabel(key), value, ttl, problem })
   $('value').focus()
 }
 
 // showEditor opens the dialog. If there is a problem, the value is read-only.
-function showEditor({ key, isNew, value = '', ttl, problem }) {
+function showEditor({ key, value = '', ttl, problem }) {
   $('key').value = key
-  $('key').readOnly = !isNew
   $('delete').hidden = opened.index === 0
   $('expires').textContent = ttl ? `This key expires unless it is set or renewed within its TTL of ${ttl} s.` : ''
 
@@ -41,6 +40,7 @@ function showEditor({ key, isNew, value = '', ttl, problem }) {
 // enableControls allows no change while a write is in flight, because its success closes the dialog.
 function enableControls({ isWriting }) {
   const isLocked = opened.isReadOnly || isWriting
+  $('key').readOnly = opened.key !== undefined || isWriting
   $('value').readOnly = isLocked
   $('save').disabled = isLocked // Enter in the key's field would press a button that is only hidden.
   $('delete').disabled = isWriting
@@ -49,7 +49,7 @@ function enableControls({ isWriting }) {
 // write applies an operation to the key, unless the key changed after the dialog opened.
 async function write(operation) {
   const written = opened
-  $('edit-error').textContent = ''
+  $('edit-error').textContent = 'Waiting for the node. Closing this dialog does not undo the change.'
   enableControls({ isWriting: true })
   try {
     await apply({ ...operation, key: opened.key ?? $('key').value, if: opened.index })
@@ -69,9 +69,9 @@ function describeWriteError(error) {
   return `${cause} Your change was not applied.`
 }
 
-// The first half of a double click may open the dialog, and the second half must not press whatever button appears there.
-$('editor').addEventListener('click', (event) => {
-  if (event.detail < 2) return
+// The first half of a double click may open or close the dialog. The second half must not press whatever appears there.
+document.addEventListener('click', (event) => {
+  if (event.detail < 2 || !event.target.closest('#editor, #list')) return
   event.preventDefault()
   event.stopPropagation()
 }, { capture: true })
