@@ -170,7 +170,7 @@ func TestTheCodePaneSpoilsNoExercise(t *testing.T) {
 		v.await()
 		v.click("[data-pane=why]")
 		v.Await("Boolean(document.querySelector('#code pre'))")
-		assert.Regexp(t, "^on your own functions", v.Text("#own"))
+		assert.Equal(t, "on your own functions", v.Text("#own"))
 		assert.Contains(t, v.Text("#code"), c.shown, name)
 		assert.NotContains(t, v.Text("#code"), "theAnswer", name)
 	}

@@ -68,7 +68,7 @@ var claims = []claim{
 	{raft.RuleVoteGranted, `votes for n(\d+)`, func(m moment, n []int) bool { return m.request.Peer == n[0] }},
 	{raft.RuleVoteGranted, `whose log is not behind`, func(m moment, _ []int) bool { return !m.isCandidateBehind() }},
 	{raft.RuleVoteGranted, `votes for .* (?:own last entry is of|own log is longer)`, func(m moment, _ []int) bool { return m.isCandidateBehind() }},
-	{raft.RuleVoteGranted, `no other server.* in this term`, func(m moment, _ []int) bool { return !m.hasSentRivalVote() }},
+	{raft.RuleVoteGranted, `no other server.* in term (\d+)`, func(m moment, n []int) bool { return m.Term == n[0] && !m.hasSentRivalVote() }},
 	{raft.RuleVoteGranted, `votes for .* already voted for n(\d+) in term (\d+)`, func(m moment, n []int) bool {
 		return n[0] != m.request.Peer && n[1] == m.request.Term && m.hasVoted(m.name, nameOf(n[0]), n[1])
 	}},

@@ -112,7 +112,7 @@ function suggestDelivery({ way: [oldest] }) {
 }
 
 function suggestWrite({ servers, clients, leader }) {
-  const hasLatestTerm = leader && servers.every((s) => s.term <= leader.term)
+  const hasLatestTerm = leader && servers.filter(isUp).every((s) => s.term <= leader.term) // Otherwise it may soon step down.
   if (!hasLatestTerm || clients.some(isWrite)) return
   return { command: `set ${leader.name} x=1`, reason: `${leader.name} is the leader. Send it a write.` }
 }
@@ -145,7 +145,7 @@ function explainRest({ servers, clients, leader, waiting }) {
   }
   if (waiting) {
     const { name, slow } = servers[waiting.server - 1]
-    return `A client waits, because ${name} ${slow ? 'has a slow disk' : 'cannot confirm its request with a majority'}.`
+    return `A client waits, because ${name} cannot confirm its request with a majority${slow ? ', or waits for its disk' : ''}.`
   }
   const isAcknowledged = clients.some((c) => isWrite(c) && c.outcome === 'acknowledged')
   if (!isAcknowledged) return `No write is acknowledged yet. Send one to ${leader.name}.`

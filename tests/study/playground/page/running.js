@@ -25,7 +25,7 @@ export function sentencesOf(step, before) {
   const isRepair = (e) => play.mode === 'manual' && step.cmd.startsWith('deliver') && ['Leaders 3 failure', 'AppendEntries 4'].includes(e.rule)
   const isDecision = (e) => isRepair(e) || e.account || importance(e) > 4
   const hasEnded = ({ outcome }, k) => outcome !== 'waiting' && outcome !== before.clients[k]?.outcome
-  const isToldByItsEvents = /^(run|timeout) /.test(step.cmd)
+  const isToldByItsEvents = /^(run|timeout) /.test(step.cmd) && !(step.idle && play.mode === 'manual')
   return [
     ...(isToldByItsEvents || step.answer ? [] : [inWords(step.cmd)]),
     ...mergedEvents(step).filter(isDecision).map((e) => `${e.who} ${e.account?.text ?? e.text}`),
