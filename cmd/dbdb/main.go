@@ -20,30 +20,35 @@ import (
 )
 
 func main() {
+	// After Ctrl-C, a script must not continue without the command for which dbdb lock has waited. Once that command
+	// runs, package supervisor handles the signals instead.
+	command := os.Args[1+client.CommandAt(os.Args[1:]):]
+	stopsScript := len(command) > 0 && command[0] == "lock" && !signal.Ignored(syscall.SIGINT)
+	wasInForeground := stopsScript && supervisor.IsInForeground() // After Ctrl-C, the shell may take the terminal back.
+	var diesOfSIGINT atomic.Bool
+	exit := func(code int) {
+		if diesOfSIGINT.Load() {
+			supervisor.DieOfSIGINT()
+		}
+		os.Exit(code)
+	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM)
-	var isInterrupted atomic.Bool
 	go func() {
-		isInterrupted.Store(<-signals == syscall.SIGINT)
-		cancel()
-		// On a second signal, exit without waiting for requests in flight. Shells report a signal as 128 plus its
-		// number.
-		s, ok := (<-signals).(syscall.Signal)
-		if ok {
-			exit(128+int(s), s == syscall.SIGINT)
+		for s := range signals {
+			if stopsScript && s == syscall.SIGINT && (wasInForeground || supervisor.IsInForeground()) {
+				signal.Ignore(syscall.SIGPIPE) // Ctrl-C may also have ended the reader of stderr.
+				diesOfSIGINT.Store(true)
+			}
+			// On a second signal, exit without waiting for requests in flight. Shells report a signal as 128 plus its
+			// number.
+			if ctx.Err() != nil {
+				exit(128 + int(s.(syscall.Signal)))
+			}
+			cancel()
 		}
 	}()
-	code := run(ctx, network{}, os.Args[1:], os.Environ(), cli.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
-	exit(code, isInterrupted.Load())
-}
-
-// exit ends the process. After Ctrl-C, a script must not continue without the command for which dbdb lock has waited.
-// Once that command runs, package supervisor handles the signals instead of main.
-func exit(code int, isInterrupted bool) {
-	command := os.Args[1+client.CommandAt(os.Args[1:]):]
-	if isInterrupted && len(command) > 0 && command[0] == "lock" && supervisor.IsInForeground() {
-		supervisor.DieOfSIGINT()
-	}
-	os.Exit(code)
+	exit(run(ctx, network{}, os.Args[1:], os.Environ(), cli.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}))
 }

@@ -44,13 +44,15 @@ func TestCtrlCEndsALoopOfCommandsWithALock(t *testing.T) {
 func TestCtrlCEndsAScriptThatWaitsForALock(t *testing.T) {
 	t.Parallel()
 	s := startSingleNode(t)
-	script := s.script("dbdb set job held; dbdb lock job true; echo next step")
-	terminal, screen := startOnTerminal(t, script)
-	testkit.Eventually(t, "the script waits", func() bool { return strings.Contains(screen.String(), "waiting") })
+	for _, stderr := range []string{"&1", " >(cat)"} { // Ctrl-C also ends the reader of a pipe.
+		script := s.script("dbdb set job held; dbdb lock job true 2>" + stderr + "; echo next step")
+		terminal, screen := startOnTerminal(t, script)
+		testkit.Eventually(t, "the script waits", func() bool { return strings.Contains(screen.String(), "waiting") })
 
-	_, err := terminal.Write([]byte{3})
-	require.NoError(t, err)
-	assert.ErrorContains(t, script.Wait(), "interrupt")
+		_, err := terminal.Write([]byte{3})
+		require.NoError(t, err)
+		assert.ErrorContains(t, script.Wait(), "interrupt", stderr)
+	}
 }
 
 func TestLockAsPID1ReportsSIGINTAs130(t *testing.T) {
