@@ -3,7 +3,8 @@ package cluster
 import "time"
 
 // This file shrinks dbdb's trees, batches and buffers. A simulated store is small. At the real sizes, it would seldom
-// run the code that splits a tree node, or that sends a snapshot in several chunks.
+// run the code that splits a tree node, or that sends a snapshot in several chunks. The lifetime of a client's position
+// shrinks too.
 
 // ShrinkStructures makes dbdb's structures small, for the whole process. messageBytes is the size of a snapshot chunk
 // and of a batch of entries.

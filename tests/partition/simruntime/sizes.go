@@ -34,6 +34,9 @@ var sizeEdits = []edit{
 	// A new leader takes over the TTLs in portions, one portion per tick.
 	{"kvstore/expiry.go", "maxInheritedPerTick = ", "usualInheritedPerTick = "},
 
+	// The Go client reuses a position for a while. Few faults would outlast the usual time.
+	{"httpapi/client/idempotency.go", "positionLifetime = ", "usualPositionLifetime = "},
+
 	// Raft applies and sends entries in batches. While smallBatchLimit is 0, cmp.Or skips it and takes the default.
 	{"raft/raft.go", "maxApplyBytes = ", "usualApplyBytes = "},
 	{"raft/settings.go", "cmp.Or(c.MaxBatchBytes, ", "cmp.Or(c.MaxBatchBytes, smallBatchLimit, "},
@@ -45,7 +48,7 @@ var sizeEdits = []edit{
 }
 
 // sizeFiles are the files that the overlay adds, by path. In each of dbdb's packages, the variables begin with the
-// usual sizes, and ShrinkStructures sets the small sizes. The first file hands all three functions to the suite.
+// usual sizes, and ShrinkStructures sets the small sizes. The first file hands all these functions to the suite.
 //
 // messageBytes is the size of a batch of entries and of a snapshot chunk, or 0 for their usual sizes. It depends on
 // the delay of the simulated network: see tests/partition/cluster/structures.go.
@@ -53,6 +56,7 @@ var sizeFiles = map[string]string{
 	"tests/partition/simsizes.go": `package partition
 
 import (
+	"dbdb/httpapi/client"
 	"dbdb/kvstore"
 	"dbdb/raft"
 	"dbdb/raft/wal"
@@ -61,11 +65,18 @@ import (
 
 func init() {
 	cluster.ShrinkStructures = func(messageBytes int) {
+		client.ShrinkStructures()
 		kvstore.ShrinkStructures()
 		raft.ShrinkStructures(messageBytes)
 		wal.ShrinkStructures(messageBytes)
 	}
 }
+`,
+	"httpapi/client/simsizes.go": `package client
+
+var positionLifetime = usualPositionLifetime
+
+func ShrinkStructures() { positionLifetime = usualPositionLifetime / 10 }
 `,
 	"kvstore/simsizes.go": `package kvstore
 
