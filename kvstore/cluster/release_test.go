@@ -28,18 +28,23 @@ func TestCommitOfEachKindOfBuild(t *testing.T) {
 	}
 }
 
-func TestChangelogHasThisRelease(t *testing.T) {
+// commitRows returns the rows of the table from which CI reads the releases, the newest first.
+func commitRows(t *testing.T) []string {
 	page, err := os.ReadFile("../../cmd/dbdb/docs/releases.md")
 	require.NoError(t, err)
-	assert.Contains(t, string(page), "\n## "+releaseNumber+"\n")
+	_, rows, found := strings.Cut(string(page), "| Release | Commit |\n|---|---|\n")
+	require.True(t, found, "the page has no table of commits")
+	return strings.Split(strings.TrimSpace(rows), "\n")
 }
 
-// CI reads the last release from that page. Only the top section cannot know its commit yet.
+// The first row may announce the next release.
+func TestChangelogHasThisRelease(t *testing.T) {
+	assert.Contains(t, strings.Join(commitRows(t)[:2], "\n"), "| "+releaseNumber+" |")
+}
+
+// Only the first row cannot know its commit yet.
 func TestChangelogNamesTheCommitOfEachEarlierRelease(t *testing.T) {
-	page, err := os.ReadFile("../../cmd/dbdb/docs/releases.md")
-	require.NoError(t, err)
-	sections := strings.Split(string(page), "\n## ")[1:]
-	for _, section := range sections[1:] {
-		assert.Contains(t, section, "\nCommit `")
+	for _, row := range commitRows(t)[1:] {
+		assert.Regexp(t, "^\\| [0-9.]+ \\| `[0-9a-f]+` \\|$", row)
 	}
 }

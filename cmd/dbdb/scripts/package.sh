@@ -25,7 +25,7 @@ debianize() {
 	gzip -9n >"$doc/changelog.gz" <<-END
 		dbdb (1:$DEB_VERSION) unstable; urgency=medium
 
-		  * Release $version. cmd/dbdb/docs/releases.md lists the changes.
+		  * Release $version. cmd/dbdb/docs/releases.md lists the upgrade steps.
 
 		 -- $MAINTAINER  $(LC_ALL=C date -u '+%a, %d %b %Y %T +0000')
 	END
