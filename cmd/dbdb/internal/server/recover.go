@@ -192,7 +192,8 @@ func (r *recovery) checkQuorumLost() error {
 	statuses, err := prober{r.Client}.statuses(ctx, r.before, r.cluster)
 	for _, st := range statuses {
 		if st.Leader != "" {
-			return errorf(ErrData, "%s cannot be recovered: its cluster is available, and %s leads it. Nothing was changed. Start it as before, with its keys and tokens: %s", r.self.Name(), st.Leader, r.startCommand())
+			return errorf(ErrData, "%s cannot be recovered: its cluster is available, and %s leads it. Nothing was changed. "+
+				"Start it as before, with its keys and tokens: %s", r.self.Name(), st.Leader, r.startCommand())
 		}
 		if r.before.IsVoter(raft.NodeID(st.ID)) {
 			have, running = have+1, append(running, st.Name)
@@ -208,7 +209,8 @@ func (r *recovery) checkQuorumLost() error {
 		return nil
 	}
 	others := strings.Join(running, ", ")
-	return errorf(ErrData, "%[1]s cannot be recovered: with %[2]s running, %[3]d of %[4]d voters would be up, which is a quorum. Nothing was changed. Start it as before, with its keys and tokens: %[5]s\nIf the data of %[2]s is lost or unusable, stop %[2]s first",
+	return errorf(ErrData, "%[1]s cannot be recovered: with %[2]s running, %[3]d of %[4]d voters would be up, which is a quorum. Nothing was changed. "+
+		"Start it as before, with its keys and tokens: %[5]s\nIf the data of %[2]s is lost or unusable, stop %[2]s first",
 		r.self.Name(), others, have, r.before.Voters(), r.startCommand())
 }
 
