@@ -29,7 +29,7 @@ import (
 
 const (
 	gatewayKey = "gateway"
-	// outdatedPositionAge is just above the age at which the client replaces the position of an unsent write.
+	// outdatedPositionAge is just above the usual age at which the client replaces the position of an unsent write.
 	outdatedPositionAge = 2500 * time.Millisecond
 )
 
