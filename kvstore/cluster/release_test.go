@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"os"
+	"regexp"
 	"runtime/debug"
 	"strings"
 	"testing"
@@ -28,23 +29,27 @@ func TestCommitOfEachKindOfBuild(t *testing.T) {
 	}
 }
 
-// commitRows returns the rows of the table from which CI reads the releases, the newest first.
-func commitRows(t *testing.T) []string {
+// readReleases returns the upgrade steps, and the rows of the table from which CI reads the commits, the newest first.
+func readReleases(t *testing.T) (steps, commits string) {
 	page, err := os.ReadFile("../../cmd/dbdb/docs/releases.md")
 	require.NoError(t, err)
-	_, rows, found := strings.Cut(string(page), "| Release | Commit |\n|---|---|\n")
+	steps, commits, found := strings.Cut(string(page), "| Release | Commit |\n|---|---|\n")
 	require.True(t, found, "the page has no table of commits")
-	return strings.Split(strings.TrimSpace(rows), "\n")
+	return steps, strings.TrimSpace(commits)
 }
 
-// The first row may announce the next release.
-func TestChangelogHasThisRelease(t *testing.T) {
-	assert.Contains(t, strings.Join(commitRows(t)[:2], "\n"), "| "+releaseNumber+" |")
+func TestChangelogHasThisReleaseAndEachThatHasSteps(t *testing.T) {
+	steps, commits := readReleases(t)
+	assert.Contains(t, commits, "| "+releaseNumber+" |")
+	for _, cell := range regexp.MustCompile(`(?m)^\| [0-9.]+ \|`).FindAllString(steps, -1) {
+		assert.Contains(t, commits, cell)
+	}
 }
 
 // Only the first row cannot know its commit yet.
 func TestChangelogNamesTheCommitOfEachEarlierRelease(t *testing.T) {
-	for _, row := range commitRows(t)[1:] {
+	_, commits := readReleases(t)
+	for _, row := range strings.Split(commits, "\n")[1:] {
 		assert.Regexp(t, "^\\| [0-9.]+ \\| `[0-9a-f]+` \\|$", row)
 	}
 }
