@@ -44,7 +44,9 @@ func newServer(sources fstest.MapFS, compiled string) *server {
 		respondJSON(w, func() (any, error) { return recordFilm(r.URL.Path[1:]) })
 	})
 	s.Handle("GET /own/raft/", http.StripPrefix("/own", http.FileServerFS(sources)))
-	s.HandleFunc("GET /own/rules.json", func(w http.ResponseWriter, _ *http.Request) { respondJSON(w, dataFiles(sources)["rules.json"]) })
+	s.HandleFunc("GET /own/rules.json", func(w http.ResponseWriter, _ *http.Request) {
+		respondJSON(w, func() (any, error) { return loadRules(sources) })
+	})
 	s.HandleFunc("POST /play", func(w http.ResponseWriter, r *http.Request) {
 		text, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxScriptBytes))
 		if err != nil {
