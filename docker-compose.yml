@@ -1,6 +1,7 @@
 # Three nodes. `up` both creates and restarts the cluster:
 # a node with data ignores --bootstrap and --join. `down -v` deletes the data.
 # DBDB_PEERS: if node1 loses its data, it finds the existing cluster instead of creating a new one.
+# It must list all other nodes.
 x-node: &node
   image: dbdb
   pull_policy: never

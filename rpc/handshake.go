@@ -260,7 +260,7 @@ func (me Identity) reasonToReject(h hello) string {
 		// This server must have left through "dbdb recover", the only way to change a server's
 		// cluster and keep its ID.
 		theirs, ours := abbreviate(h.cluster, me.Cluster)
-		return fmt.Sprintf("two clusters: %s left %s when it was recovered, and is in %s now. Keep one of them; stop the servers of the other, and empty their data directories",
+		return fmt.Sprintf(`two clusters: %s left %s when it was recovered, and is in %s now. Delete nothing, and follow "dbdb help recover"`,
 			me.Self.Name(), theirs, ours)
 	case h.cluster != me.Cluster:
 		theirs, ours := abbreviate(h.cluster, me.Cluster)

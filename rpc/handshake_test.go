@@ -31,7 +31,7 @@ func TestHelloIsRefusedWithAReason(t *testing.T) {
 			caller: Identity{Cluster: otherClusterID, Self: node1},
 			to:     node2,
 			wantReason: "two clusters: node2 left 91bc… when it was recovered, and is in 3f2a… now. " +
-				"Keep one of them; stop the servers of the other, and empty their data directories",
+				`Delete nothing, and follow "dbdb help recover"`,
 		},
 		"a cluster ID with the same prefix": {
 			caller:     Identity{Cluster: "3f2axxxxxx", Self: node1},
@@ -191,7 +191,7 @@ func TestRefusedHandshakeFailsTheCallWithTheReason(t *testing.T) {
 
 		var refused *RefusedError
 		require.ErrorAs(t, err, &refused)
-		want := `^two clusters: node2 left 91bc… when it was recovered, and is in 3f2a… now.* data directories`
+		want := `^two clusters: node2 left 91bc… when it was recovered, and is in 3f2a… now.* "dbdb help recover"`
 		assert.Regexp(t, want, refused.Reason)
 		assert.False(t, client.Reachable(node2))
 	})

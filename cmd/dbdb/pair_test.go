@@ -47,12 +47,11 @@ func TestWipedFounderOfAPairReportsASplitBrainWhileItLasts(t *testing.T) {
 	})
 }
 
-func TestSurvivorOfAPairAdvisesRecovery(t *testing.T) {
+func TestSurvivorOfAPairReportsTheSecondCluster(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		_, node2 := m.wipedFounder(t)
 		time.Sleep(time.Second) // Wait until node1 has rejected a connection from node2.
-		assert.Contains(t, m.statusAt(node2), "node1 runs without its data, and 2 of 2 are needed. "+
-			"If that data is gone, stop node2 and run dbdb recover on it.")
+		assert.Regexp(t, `2 of 2 are needed\. node1 belongs to another cluster\. .*"dbdb help recover"`, m.statusAt(node2))
 	})
 }
 
@@ -91,8 +90,7 @@ func TestRejectedRemovalInAPairAdvisesNoOtherRemoval(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1 := m.leaderWithoutItsFollower()
 		_, body := node1.call("DELETE", "/v1/members/node1", "")
-		assert.Contains(t, body,
-			"Start them; if the quorum is permanently lost, stop a survivor and run dbdb recover on it")
+		assert.Contains(t, body, "Start them. If a majority of the voters are lost for good")
 	})
 }
 

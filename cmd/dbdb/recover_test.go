@@ -41,9 +41,11 @@ func TestSurvivorContinuesAloneWithItsData(t *testing.T) {
 		code, stdout, stderr := m.runOnce(nil, "recover", "--data-dir", node1.dir, "--node-id", "node1", "--yes")
 		require.Zero(t, code, stderr)
 		assert.Empty(t, stderr)
-		assert.Regexp(t, `\nDone: node1 is the only member of the new cluster [0-9a-f]{4}…\. Stop the other nodes\. `+
-			`.* with --join in place of --bootstrap\.\nThen start node1 with its old command line\. `+
-			`If it has moved, give it its new address\.\n$`, stdout)
+		assert.Regexp(t, `\nDone: node1 is the only member of the new cluster [0-9a-f]{4}…\.
+1\. Keep clients away\. Stop the other nodes, and set their data aside, but do not delete it\.
+2\. Start node1 with its old command line, .* If it has moved, use its new address .*
+3\. Start the others with --join `+node1.addr()+`, in place of --bootstrap\.
+`, stdout)
 
 		node1.start("--bootstrap").awaitReady()
 		_, body := node1.call("GET", "/get?key=x", "")
@@ -185,11 +187,12 @@ func TestRecoverDryRunChangesNoFile(t *testing.T) {
 
 		assert.Equal(t, exitUsage, code)
 		assert.Regexp(t, `^node1 \(voter\) becomes the only voter of a new cluster, with the data in `+regexp.QuoteMeta(node1.dir)+`\.
+  old cluster:     [0-9a-f]{4}…
   last log entry:  index \d+, term \d+
   dropped members: node2 \(voter, localhost:\d+\)
 Acknowledged writes that are missing from node1's log are lost\.
 Unacknowledged writes in node1's log may become committed\.
-The other members can return only as new nodes: delete their data, then start them with --join\.
+Recover the survivor whose last entry has the highest term, and then the highest index: see "dbdb help recover"\.
 $`, stdout)
 		assert.Equal(t, "dbdb: nothing was changed: add --yes to proceed\n", stderr)
 		assert.True(t, maps.Equal(before, readAllFiles(t, node1.dir)), "a file was changed")
@@ -276,16 +279,10 @@ func TestRecoverRefusesOtherDirectories(t *testing.T) {
 			"--data-dir", node1.dir, "--node-id", "node2")
 		assert.Empty(t, node1.identity().Cluster)
 
-		withoutNode2 := raft.Bootstrap(raft.Member{ID: "node1.aaaaaaaa"})
 		atMaxTerm := raft.Save{Seq: 1, Term: raft.MaxTerm, Entries: []raft.Entry{{Index: 1, Term: raft.MaxTerm}}}
-		for want, save := range map[string]raft.Save{
-			"dbdb: node2 was removed from the latest configuration in %s: recover another survivor\n": withoutNode2,
-			"dbdb: %s cannot be recovered: its last entry has the maximum term\n":                     atMaxTerm,
-		} {
-			n := m.newNode("node2")
-			n.withData(func(dir *wal.Dir) error { return errors.Join(dir.SetCluster("abcd", false), dir.Log().Save(save)) })
-			refused(fmt.Sprintf(want, n.dir), "--data-dir", n.dir)
-		}
+		node2 := m.newNode("node2")
+		node2.withData(func(dir *wal.Dir) error { return errors.Join(dir.SetCluster("abcd", false), dir.Log().Save(atMaxTerm)) })
+		refused("dbdb: "+node2.dir+" cannot be recovered: its last entry has the maximum term\n", "--data-dir", node2.dir)
 	})
 }
 

@@ -150,7 +150,7 @@ func parseJoin(body []byte) (JoinRequest, error) {
 // cluster ID in its data directory.
 func OtherCluster(name, dir, theirs, ours string) string {
 	// Keeping the data comes first, because a recovered node may have the only good copy.
-	return fmt.Sprintf("%s already belongs to cluster %s; start it without --join to keep its data, or delete %s to join %s", name, ShortCluster(theirs), dir, ShortCluster(ours))
+	return fmt.Sprintf("%s already belongs to cluster %s; start it without --join to keep its data, or set %s aside to join %s", name, ShortCluster(theirs), dir, ShortCluster(ours))
 }
 
 // ShortCluster abbreviates a cluster ID for use in messages.

@@ -134,7 +134,7 @@ func TestMembershipErrorsWithoutQuorum(t *testing.T) {
 		assert.Contains(t, c.call(n.Node, "GET", "/get?key=x", "").Body.String(), missing)
 		detail := requireProblem(t, c.call(n.Node, "DELETE", "/v1/members/node2", "").Result(), 503, "no_leader")
 		assert.Contains(t, detail, missing)
-		assert.Regexp(t, `requires a quorum.* dbdb recover`, detail)
+		assert.Regexp(t, `requires a quorum.*dbdb help recover`, detail)
 
 		reject := func(status int, code string, changes ...string) string {
 			_, body := c.listeningAt(changes...)
@@ -143,7 +143,7 @@ func TestMembershipErrorsWithoutQuorum(t *testing.T) {
 		reject(503, "no_leader")
 		reject(503, "no_leader", "id", "node2", "instance", strings.TrimPrefix(st.ID, "node2."))
 		reject(409, "name_taken", "id", "node2")
-		assert.Equal(t, "node3 already belongs to cluster 91bc…; start it without --join to keep its data, or delete ./data/node3 to join "+st.Cluster[:4]+"…", reject(409, "other_cluster", "cluster", "91bc0000"))
+		assert.Equal(t, "node3 already belongs to cluster 91bc…; start it without --join to keep its data, or set ./data/node3 aside to join "+st.Cluster[:4]+"…", reject(409, "other_cluster", "cluster", "91bc0000"))
 	})
 }
 

@@ -35,8 +35,8 @@ func membersReply(info Info) api.MembersReply {
 	return reply
 }
 
-// recoveryAdvice tells an operator how to continue without a quorum.
-const recoveryAdvice = "if the quorum is permanently lost, stop a survivor and run dbdb recover on it"
+// RecoveryAdvice is the sentence, without its period, that tells an operator how to continue without a quorum.
+const RecoveryAdvice = monitor.RecoveryAdvice
 
 // Remove removes the member with this name or ID, and waits until the removal is committed. The
 // result is an api.MembersReply with the remaining members. On the leader, the request continues in
@@ -57,7 +57,7 @@ func (s *Server) Remove(ctx context.Context, name string) (json.RawMessage, erro
 		}
 		err = api.OutcomeUnknown.Because("%s may or may not have been removed: check GET /v1/members", name)
 	case errors.Is(err, raft.ErrNotLeader):
-		err = api.NoLeader.Because("%s; removing a member requires a quorum: %s", s.noLeaderDetail(), recoveryAdvice)
+		err = api.NoLeader.Because("%s; removing a member requires a quorum. %s", s.noLeaderDetail(), RecoveryAdvice)
 	}
 	return remaining, err
 }
@@ -131,7 +131,7 @@ func (s *Server) checkRemoval(ctx context.Context, info Info, m raft.Member) err
 	if up >= after.Quorum() {
 		return nil
 	}
-	advice := "Start them; " + recoveryAdvice
+	advice := "Start them. " + RecoveryAdvice
 	hasQuorumWithM := up+1 >= info.Configuration.Quorum() && s.isDependable(ctx, m)
 	if hasQuorumWithM {
 		advice = "Start them, or remove them first"

@@ -105,10 +105,10 @@ func TestRemovalMustLeaveAMajority(t *testing.T) {
 			"without node1, 1 of 2 voters would be up, and a quorum is 2; stopping or not reachable: node3 (localhost:2223). Start them, or remove them first"},
 		"an unreachable voter beside another": {nil, "node3",
 			"without node3, 1 of 2 voters would be up, and a quorum is 2; stopping or not reachable: node2 (localhost:2222). " +
-				"Start them; if the quorum is permanently lost, stop a survivor and run dbdb recover on it"},
+				"Start them. " + cluster.RecoveryAdvice},
 		"itself without the others": {nil, "node1",
 			"without node1, 0 of 2 voters would be up, and a quorum is 2; stopping or not reachable: node2 (localhost:2222), node3 (localhost:2223). " +
-				"Start them; if the quorum is permanently lost, stop a survivor and run dbdb recover on it"},
+				"Start them. " + cluster.RecoveryAdvice},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, f := leaderServer(t)

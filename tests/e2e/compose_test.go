@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -49,6 +50,21 @@ func (c *composition) restore() {
 	c.runScript(blocks[1][1])
 	awaitVoters(c.servers)
 	app.awaitRecovery()
+}
+
+// recoverNode2 deletes the volume of node1, and recovers node2 as the manual says. node3 is a second survivor.
+func (c *composition) recoverNode2() {
+	c.run("rm", "-s", "-f", "node1")
+	shell(c.t, "docker", "volume", "rm", c.project+"_node1")
+	blocks := shellBlock.FindAllStringSubmatch(manualSection(c.t, "deployment.md", "Recovery with Compose"), -1)
+	require.Len(c.t, blocks, 3)
+
+	plans, _ := c.script("set +e\n" + blocks[0][1]).CombinedOutput() // A plan exits with 2.
+	require.Equal(c.t, 2, strings.Count(string(plans), "last log entry"), "%s", plans)
+	c.runScript(blocks[1][1])
+	c.runScript(blocks[2][1])
+
+	require.Contains(c.t, shell(c.t, "tar", "-tf", filepath.Join(c.dir, "node3.tar")), "data/identity.json")
 }
 
 // upgradeRecipe returns the manual's commands for a rolling upgrade.
@@ -138,10 +154,7 @@ func TestDockerCompose(t *testing.T) {
 	c.restore()
 	kept("without node1")
 
-	// node2 and node3 lose their data, and node1 recovers the cluster.
-	c.run("rm", "-s", "-f", "node2", "node3")
-	shell(t, "docker", "volume", "rm", c.project+"_node2", c.project+"_node3")
-	c.runScript(c.task("lost their volumes"))
+	c.recoverNode2()
 	awaitVoters(c.servers)
 	kept("without node1")
 }

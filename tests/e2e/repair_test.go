@@ -155,6 +155,10 @@ func repair(t *testing.T, servers []*server, text string) {
 		restore(t, servers, func() {})
 		return
 	}
+	if strings.Contains(text, "(#quorum-loss)") {
+		recoverSurvivor(t, servers, servers[0])
+		return
+	}
 	text = strings.ReplaceAll(text, "NEW_HOST", "127.0.0.1")
 	ports := map[string]int{}
 	for k, s := range servers {
@@ -177,4 +181,43 @@ func repair(t *testing.T, servers []*server, text string) {
 			runCommand(t, servers, command)
 		}
 	}
+}
+
+// recoverSurvivor recovers a server and lets the others join it, with the commands and flags of the manual's steps.
+func recoverSurvivor(t *testing.T, servers []*server, survivor *server) {
+	section := manualSection(t, "backup.md", "Quorum loss")
+	step := func(number string, s *server) string {
+		words := find(t, "(?m)^"+number+`\. .*?`+"`(.*?)`", section)
+		return strings.NewReplacer("DIR", s.data(), "RECOVERED", survivor.address()).Replace(strings.Join(words, " "))
+	}
+	for _, s := range servers {
+		if s.isUp() {
+			s.stop()
+		}
+	}
+	runCommand(t, servers, step("4", survivor))
+	others := without(servers, survivor)
+	for _, s := range others {
+		require.NoError(t, os.MkdirAll(s.data(), 0o700)) // The disk may have been replaced.
+		runCommand(t, servers, step("5", s))
+	}
+	survivor.start()
+	for _, s := range others {
+		s.flags(strings.Fields(step("7", s))...)
+		s.start()
+	}
+}
+
+// The founder's command line has --bootstrap, so it would create an empty cluster. Its old data must survive too.
+func TestRecoveryOfANodeThatJoinedLeadsToOneCluster(t *testing.T) {
+	t.Parallel()
+	servers := startCluster(t, 3)
+	servers[2].set("early", "kept")
+	require.Equal(t, "kept", servers[2].get("early"))
+
+	recoverSurvivor(t, servers, servers[2])
+
+	awaitVoters(servers)
+	assert.Equal(t, "kept", servers[0].get("early"))
+	assert.FileExists(t, filepath.Join(servers[0].data()+".old", "identity.json"))
 }

@@ -31,7 +31,7 @@ func delCommand(c *client) Command {
 			Help: "delete all keys that begin with <key>",
 		}},
 		outputFlags: c.formatFlags(textOrJSON),
-		details:     delHelp,
+		Details:     delHelp,
 		run:         d.run,
 	}
 }

@@ -17,7 +17,7 @@ func getCommand(c *client) Command {
 		words:       "<key>",
 		Help:        "print the value of a key",
 		outputFlags: c.formatFlags(textOrJSON),
-		details:     getHelp,
+		Details:     getHelp,
 		run:         c.get,
 	}
 }

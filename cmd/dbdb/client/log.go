@@ -43,7 +43,7 @@ func logCommand(c *client) Command {
 			{Name: "to", Value: "<index>", Help: "last entry to print", Set: cli.Parsed(&v.to, logIndex)},
 		},
 		outputFlags: c.formatFlags(textOrJSON),
-		details:     logHelp,
+		Details:     logHelp,
 		offline:     true,
 		run:         v.run,
 	}

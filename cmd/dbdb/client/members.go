@@ -17,7 +17,7 @@ func membersCommand(c *client) Command {
 		Name:        "members",
 		Help:        "list the members of the cluster",
 		outputFlags: c.formatFlags(textOrJSON),
-		details:     membersHelp,
+		Details:     membersHelp,
 		run:         c.members,
 	}
 }

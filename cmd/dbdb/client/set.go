@@ -30,7 +30,7 @@ func setCommand(c *client) Command {
 			Help: "expire the key after at least this time, from 1s to 24h, unless it is set\nagain (default: never)",
 		}},
 		outputFlags: c.formatFlags(textOrJSON),
-		details:     setHelp,
+		Details:     setHelp,
 		run:         s.run,
 	}
 }

@@ -28,7 +28,7 @@ func watchCommand(c *client) Command {
 			Help: "watch exactly this key, not a prefix",
 		}},
 		outputFlags: c.formatFlags(tableOrLines),
-		details:     watchHelp,
+		Details:     watchHelp,
 		configure:   func(cfg *dbdb.Config) { cfg.FixedEndpoints = false },
 		run:         w.run,
 	}

@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"errors"
-	"fmt"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
@@ -84,8 +83,8 @@ func (b *backend) Info() cluster.Info {
 	}
 	status := m.node.Status()
 	if status.LostEntries {
-		advice := fmt.Sprintf("%[1]s lost entries that it had acknowledged: its data directory is an old copy, or its disk lost writes. "+
-			`Stop this node, run "dbdb members remove %[1]s" on another one, delete the directory, and start it with --join. %[2]s`, b.name, withoutQuorumAdvice)
+		advice := b.name + " lost entries that it had acknowledged: its data directory is an old copy, or its disk lost writes. " +
+			replacementAdvice(b.name)
 		return cluster.Info{Name: b.name, Waits: advice, Status: node.Status{Replaying: status.Replaying}}
 	}
 	info := cluster.Info{Name: b.name, Cluster: m.cluster, SplitBrain: b.splitBrain.Load().currentReport(), Status: status}

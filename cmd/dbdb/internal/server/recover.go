@@ -2,16 +2,12 @@ package server
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
-	"net"
 	"os"
 	"path/filepath"
-	"strings"
-	"time"
 
 	"dbdb/cmd/dbdb/internal/transport"
 	"dbdb/kvstore"
@@ -20,19 +16,21 @@ import (
 	"dbdb/raft/wal"
 )
 
-// survivorTimeout bounds the probes of the other members.
-const survivorTimeout = 3 * time.Second
+// unknownAddress stands in for the addresses of a survivor that its own configuration does not list. The node corrects
+// them when it starts, as it does after a move.
+const unknownAddress = "localhost:0"
 
 // RecoverConfig configures Recover.
 type RecoverConfig struct {
-	DataDir   string
-	NodeID    string           // expected in DataDir; "" accepts any
-	Confirmed bool             // otherwise Recover only prints its plan
-	Client    transport.Client // for probing the other members
-	Out       io.Writer
+	DataDir       string
+	NodeID        string           // expected in DataDir; "" accepts any
+	Confirmed     bool             // otherwise Recover only prints its plan
+	EvenIfRemoved bool             // otherwise Recover refuses a node that its own configuration does not list
+	Client        transport.Client // for probing the other members
+	Out           io.Writer
 }
 
-// recovery holds what Recover has read from the survivor's data directory.
+// recovery holds what Recover has read from the survivor's data directory, and has found at the members' addresses.
 type recovery struct {
 	RecoverConfig
 	cluster string // the ID of the old cluster
@@ -40,7 +38,10 @@ type recovery struct {
 	store   *kvstore.Store
 	before  raft.Configuration
 	self    raft.Member
+	removed bool // whether the configuration does not list the survivor
 	forming bool // whether the survivor is a founder that still waits for a majority of --peers
+
+	responders []responder
 }
 
 // Recover makes a stopped survivor the only voter of a new cluster. Raft cannot do that, because
@@ -53,14 +54,18 @@ func Recover(cfg RecoverConfig) error {
 	if err := r.read(wal.OS{}, cfg.NodeID); err != nil {
 		return err
 	}
-	if len(r.before.Members) == 1 && !r.forming {
+	if len(r.before.Members) == 1 && !r.removed && !r.forming {
 		fmt.Fprintf(r.Out, "Nothing to do: %s is the only member of cluster %s.\n", r.self.Name(), cluster.ShortCluster(r.cluster))
 		return nil
 	}
 	if err := r.checkQuorumLost(); err != nil {
 		return err
 	}
-	r.describe()
+	if r.removed && !r.EvenIfRemoved {
+		return r.refusal(`it was removed from its cluster, or had not finished joining it. The cluster may live on at addresses that this node does not know`,
+			`Look for the other nodes, and follow "dbdb help recover". If no other survivor exists, add --even-if-removed`)
+	}
+	r.printPlan()
 	if !r.Confirmed {
 		return ErrNotConfirmed
 	}
@@ -86,17 +91,19 @@ func (r *recovery) read(fsys wal.FS, name string) (err error) {
 		return err
 	}
 	r.forming = len(awaited) > 0
-	id, member := dir.Identity(), false
+	id := dir.Identity()
 	r.cluster, r.before = id.Cluster, configurationOf(r.state)
-	r.self, member = r.before.Member(id.NodeID())
+	self, isMember := r.before.Member(id.NodeID())
+	if !isMember {
+		self = raft.Member{ID: id.NodeID(), Role: raft.Learner, RaftAddr: unknownAddress, HTTPAddr: unknownAddress}
+	}
+	r.self, r.removed = self, !isMember
 	last, term := lastEntry(r.state)
 	switch {
 	case id.Cluster == "" || id.Founding || last == 0:
 		return errorf(ErrData, "%s never belonged to a cluster: start %s with --peers, --bootstrap or --join", r.DataDir, id.Node)
 	case term > raft.MaxTerm-2: // Recovery needs one term for the new configuration, and one for an election.
 		return errorf(ErrData, "%s cannot be recovered: its last entry has the maximum term", r.DataDir)
-	case !member:
-		return errorf(ErrData, "%s was removed from the latest configuration in %s: recover another survivor", id.Node, r.DataDir)
 	}
 	return nil
 }
@@ -169,8 +176,7 @@ func (r *recovery) rewrite(fsys wal.FS) (err error) {
 		return err
 	}
 	fmt.Fprintf(r.Out, "The log index jumped to %d, so that fencing tokens keep rising.\n", index)
-	fmt.Fprintf(r.Out, "Done: %s is the only member of the new cluster %s. Stop the other nodes. They must return without their data, and with --join in place of --bootstrap.\n"+
-		"Then start %[1]s with its old command line. If it has moved, give it its new address.\n", r.self.Name(), cluster.ShortCluster(id))
+	r.printNextSteps(id)
 	return nil
 }
 
@@ -181,72 +187,6 @@ func (r *recovery) nextIndex(last raft.Index) raft.Index {
 	}
 	fmt.Fprintln(r.Out, "Warning: this clock is behind that of an earlier recovery, so the index jumps by a fixed amount.")
 	return last + 1<<36 // more entries than a cluster appends in a week at full speed
-}
-
-// checkQuorumLost fails if the old cluster has a quorum, or would have one with this node: recovery
-// would then cause split brain.
-func (r *recovery) checkQuorumLost() error {
-	ctx, cancel := context.WithTimeout(context.Background(), survivorTimeout)
-	defer cancel()
-	have, running := 0, []string{}
-	statuses, err := prober{r.Client}.statuses(ctx, r.before, r.cluster)
-	for _, st := range statuses {
-		if st.Leader != "" {
-			return errorf(ErrData, "%s cannot be recovered: its cluster is available, and %s leads it. Nothing was changed. "+
-				"Start it as before, with its keys and tokens: %s", r.self.Name(), st.Leader, r.startCommand())
-		}
-		if r.before.IsVoter(raft.NodeID(st.ID)) {
-			have, running = have+1, append(running, st.Name)
-		}
-	}
-	if err != nil {
-		return errorf(ErrData, "%s cannot be recovered: %w. Nothing was changed. Stop that node, or try again", r.self.Name(), err)
-	}
-	if r.self.Role == raft.Voter {
-		have++
-	}
-	if len(running) == 0 || have < r.before.Quorum() {
-		return nil
-	}
-	others := strings.Join(running, ", ")
-	return errorf(ErrData, "%[1]s cannot be recovered: with %[2]s running, %[3]d of %[4]d voters would be up, which is a quorum. Nothing was changed. "+
-		"Start it as before, with its keys and tokens: %[5]s\nIf the data of %[2]s is lost or unusable, stop %[2]s first",
-		r.self.Name(), others, have, r.before.Voters(), r.startCommand())
-}
-
-// startCommand is the command line that restarts this member.
-func (r *recovery) startCommand() string {
-	host, raftPort, _ := net.SplitHostPort(r.self.RaftAddr)
-	_, httpPort, _ := net.SplitHostPort(r.self.HTTPAddr)
-	line := fmt.Sprintf("dbdb --node-id %s --raft-port %s --http-port %s --data-dir %s", r.self.Name(), raftPort, httpPort, r.DataDir)
-	if !cluster.IsLoopback(host) {
-		line += " --bind 0.0.0.0"
-		if !net.ParseIP(host).IsUnspecified() {
-			line += " --advertise-host " + host
-		}
-	}
-	return line
-}
-
-// describe prints what will happen, and what may be lost.
-func (r *recovery) describe() {
-	var dropped []string
-	for _, m := range r.before.Members {
-		if m.ID != r.self.ID {
-			dropped = append(dropped, fmt.Sprintf("%s (%v, %s)", m.Name(), m.Role, m.RaftAddr))
-		}
-	}
-	last, term := lastEntry(r.state)
-	fmt.Fprintf(r.Out, `%[1]s (%[2]v) becomes the only voter of a new cluster, with the data in %[3]s.
-  last log entry:  index %[4]d, term %[5]d
-  dropped members: %[6]s
-Acknowledged writes that are missing from %[1]s's log are lost.
-Unacknowledged writes in %[1]s's log may become committed.
-The other members can return only as new nodes: delete their data, then start them with --join.
-`, r.self.Name(), r.self.Role, r.DataDir, last, term, cmp.Or(strings.Join(dropped, ", "), "none"))
-	if r.forming {
-		fmt.Fprintf(r.Out, "%s stops waiting for a majority of --peers, and accepts writes alone.\n", r.self.Name())
-	}
 }
 
 // lastEntry is the last entry of a log, or of the snapshot before it.

@@ -47,9 +47,9 @@ func TestAdviceAfterLostDisksNeedsNoQuorum(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		c.requireResponse(c.Nodes[0], "GET", "/v1/cluster", http.StatusOK,
 			"node2 and node3 run without their data, and 2 of 3 are needed. "+
-				"If that data is gone, stop node1 and run dbdb recover on it.")
+				"If a majority of the voters are lost for good, delete nothing")
 		c.requireResponse(c.Nodes[1], "GET", "/v1/cluster", http.StatusOK,
-			"If too few voters still have their data, stop node1 and run dbdb recover on it.")
+			"node1 reaches 1 of 3 voters. If a majority of the voters are lost for good, delete nothing")
 	})
 }
 

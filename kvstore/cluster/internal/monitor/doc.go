@@ -20,6 +20,7 @@
 //   - report.go: the report on the whole cluster.
 //   - timeline.go: the report's history of states, requests and events.
 //   - summary.go: the report's verdict on the cluster's health.
+//   - advice.go: what all messages advise after a disaster.
 //   - quota.go: the cluster's storage quota, and the warnings about it.
 //   - certificate.go: the warnings about HTTPS certificates.
 //   - metrics.go: request counts and latencies.

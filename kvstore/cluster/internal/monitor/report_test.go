@@ -124,5 +124,6 @@ func TestNamesakeIsRecognizedByTheTransportsRealRefusal(t *testing.T) {
 		report.Name = member.Name()
 
 		assert.Equal(t, isNamesake, isNamesakeInOtherCluster(report), refusal.Reason)
+		assert.Equal(t, found.Self == member, wasRecovered(report), refusal.Reason)
 	}
 }

@@ -1,0 +1,149 @@
+package server
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"dbdb/kvstore/cluster"
+)
+
+// This file has what dbdb recover tells the operator. The command sees only one node's log, so it never chooses a
+// survivor, and never advises deleting data.
+
+// RecoverHelp has the whole procedure, because an operator may not have the manual. Every message about a lost quorum
+// or about two clusters leads here.
+const RecoverHelp = `Recover only if a majority of the voters are lost for good. If they are only
+stopped or cut off, bring them back instead. A survivor is a node that still has
+its data. Writes that never reached the survivor that you recover are lost.
+
+1. Keep clients away until step 8. Run dbdb status against every running node.
+   If the nodes belong to two clusters, first read "Two clusters" below.
+2. Stop all nodes.
+3. On every survivor, run dbdb recover without --yes. That changes nothing, and
+   prints the last log entry. A removed node needs --even-if-removed: first make
+   sure that its cluster does not live on at other addresses.
+4. Choose the survivor whose last entry has the highest term. Compare indexes
+   only if the terms are equal. Do not choose by dbdb status, because the worse
+   log can have the higher index. On that node, repeat the command with --yes.
+5. Set the data of all other nodes aside: rename the data directory or, if it is
+   a mount point, move its contents into a subfolder.
+6. Start the recovered node with its old command line, and check your keys.
+7. Start the others with --join and the recovered node's HTTP address, in place
+   of --bootstrap. A node with --peers may have that address in its list
+   instead. Without it, the others can form an empty cluster.
+8. Let the clients return. Delete the old data only once you miss nothing.
+
+Starting again from another survivor loses every write since the first recovery.
+So first run dbdb export, and then stop all nodes. Set their data aside, put back
+that survivor's data, and continue at step 3.
+
+Two clusters: find out how the newer cluster began. dbdb list --http <address>
+shows the keys of a cluster that serves.
+* After a restore or a recovery, the newer cluster has the current data. Do not
+  recover a node of the old cluster, unless you mean to start again. Stop that
+  node, set its data aside, and start it with --join.
+* Nodes without data may have formed the newer cluster by accident. Export what
+  clients have written to it, stop its nodes, and set their data aside. Start the
+  nodes of the old cluster. If they are a quorum, run dbdb members remove for
+  each of the others, and let those join as in step 7. Otherwise go to step 2.
+`
+
+// printPlan prints what will happen, what may be lost, and what runs at the members' addresses.
+func (r *recovery) printPlan() {
+	role := r.self.Role.String()
+	if r.removed {
+		role = "no member"
+		r.printRemoval()
+	}
+	var dropped []string
+	for _, m := range r.before.Members {
+		if m.ID != r.self.ID {
+			dropped = append(dropped, fmt.Sprintf("%s (%v, %s)", m.Name(), m.Role, m.RaftAddr))
+		}
+	}
+	last, term := lastEntry(r.state)
+	fmt.Fprintf(r.Out, "%s (%s) becomes the only voter of a new cluster, with the data in %s.\n", r.self.Name(), role, r.DataDir)
+	fmt.Fprintf(r.Out, "  old cluster:     %s\n", cluster.ShortCluster(r.cluster))
+	fmt.Fprintf(r.Out, "  last log entry:  index %d, term %d\n", last, term)
+	fmt.Fprintf(r.Out, "  dropped members: %s\n", cmp.Or(strings.Join(dropped, ", "), "none"))
+	for _, st := range r.responders {
+		fmt.Fprintf(r.Out, "  running:         %s at %s, in %s\n", st.Name, st.addr, r.describeCluster(st))
+	}
+	fmt.Fprintf(r.Out, "Acknowledged writes that are missing from %s's log are lost.\n", r.self.Name())
+	fmt.Fprintf(r.Out, "Unacknowledged writes in %s's log may become committed.\n", r.self.Name())
+	if r.forming {
+		fmt.Fprintf(r.Out, "%s stops waiting for a majority of --peers, and accepts writes alone.\n", r.self.Name())
+	}
+	fmt.Fprintln(r.Out, `Recover the survivor whose last entry has the highest term, and then the highest index: see "dbdb help recover".`)
+	for _, warning := range r.warnings() {
+		fmt.Fprintln(r.Out, "Warning: "+warning)
+	}
+}
+
+func (r *recovery) printRemoval() {
+	fmt.Fprintf(r.Out, "%s was removed from its cluster, or had not finished joining it. It lacks every later write.\n", r.self.Name())
+}
+
+// describeCluster names the cluster of a responder.
+func (r *recovery) describeCluster(st responder) string {
+	switch {
+	case st.Cluster == "":
+		return "no cluster"
+	case st.Cluster == r.cluster:
+		return "the old cluster"
+	case st.Leader != "":
+		return "another cluster, " + cluster.ShortCluster(st.Cluster) + ", which serves"
+	}
+	return "another cluster, " + cluster.ShortCluster(st.Cluster)
+}
+
+// warnings returns the reasons to doubt that this node has the best copy of the data.
+func (r *recovery) warnings() (warnings []string) {
+	isForeign := func(st responder) bool { return st.Cluster != "" && st.Cluster != r.cluster }
+	if slices.ContainsFunc(r.responders, isForeign) {
+		warnings = append(warnings, fmt.Sprintf("another cluster runs at the members' addresses. "+
+			"If it is a restore or a recovery, it has the current data: keep it, and give up the data of %[1]s. "+
+			"Only if it is an accident should %[1]s replace it.", r.self.Name()))
+	}
+	// A responder's status has its last index, but not the term of its last entry. A deposed leader can have the higher
+	// index and the worse log.
+	for _, st := range r.survivors() {
+		warnings = append(warnings, fmt.Sprintf("%[1]s is another survivor, and may have writes that %[2]s lacks. "+
+			"Stop %[1]s, run dbdb recover there without --yes, and compare the last entries: first the term, then the index.", st.Name, r.self.Name()))
+	}
+	return warnings
+}
+
+// printNextSteps prints the last message of a recovery that has created the cluster with this ID.
+func (r *recovery) printNextSteps(id string) {
+	fmt.Fprintln(r.Out)
+	if r.removed {
+		r.printRemoval()
+	}
+	fmt.Fprintf(r.Out, "Done: %s is the only member of the new cluster %s.\n", r.self.Name(), cluster.ShortCluster(id))
+	if len(r.warnings()) > 0 {
+		fmt.Fprintf(r.Out, "Heed the warnings above first. If another node has better data, do not start %s, and skip these steps.\n", r.self.Name())
+	}
+	if r.removed {
+		fmt.Fprintf(r.Out, removedNextSteps, r.self.Name())
+	} else {
+		fmt.Fprintf(r.Out, nextSteps, r.self.Name(), r.self.HTTPAddr)
+	}
+}
+
+// nextSteps takes the recovered node's name and HTTP address.
+const nextSteps = `1. Keep clients away. Stop the other nodes, and set their data aside, but do not delete it.
+2. Start %[1]s with its old command line, and check your keys. If it has moved, use its new address here and in step 3.
+3. Start the others with --join %[2]s, in place of --bootstrap.
+   A node with --peers may have %[2]s in its list instead. Without it, the others can form an empty cluster.
+If keys are missing, "dbdb help recover" says how to start again from another survivor.
+`
+
+// removedNextSteps takes the recovered node's name. Any node of the old cluster may have later writes than a removed node.
+const removedNextSteps = `1. Keep clients away. Leave the data of all other nodes as it is, because it may have those writes.
+2. Start %[1]s with its old command line, and check your keys.
+3. Add new nodes with --join and the HTTP address of %[1]s.
+If another survivor turns up, "dbdb help recover" says how to start again from it.
+`

@@ -1,0 +1,104 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"dbdb/kvstore/cluster"
+	"dbdb/raft"
+)
+
+// This file keeps a recovery from running beside its old cluster, which would cause split brain. Another cluster at
+// the members' addresses is no reason to refuse: it may be an accident, and the survivor may have the only good copy.
+
+// survivorTimeout bounds the probes of the other members.
+const survivorTimeout = 3 * time.Second
+
+// checkQuorumLost fills in r.responders. It fails if the old cluster has a quorum, or would have one with this node.
+func (r *recovery) checkQuorumLost() (err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), survivorTimeout)
+	defer cancel()
+	r.responders, err = prober{r.Client}.survey(ctx, r.before)
+	if witness, found := r.leaderWitness(); found {
+		return r.refusalBesideLeader(witness)
+	}
+	if err != nil {
+		return r.refusal(err.Error(), "Stop that node, or try again")
+	}
+	var running []string
+	for _, st := range r.survivors() {
+		if r.before.IsVoter(raft.NodeID(st.ID)) {
+			running = append(running, st.Name)
+		}
+	}
+	have := len(running)
+	if r.self.Role == raft.Voter {
+		have++
+	}
+	if len(running) == 0 || have < r.before.Quorum() {
+		return nil
+	}
+	others := strings.Join(running, ", ")
+	return r.refusal(fmt.Sprintf("with %s running, %d of %d voters would be up, which is a quorum", others, have, r.before.Voters()),
+		fmt.Sprintf("%s\nIf the data of %[2]s is lost or unusable, stop %[2]s first", r.startAdvice(), others))
+}
+
+// survivors returns the responders of the old cluster. They may have joined after this node's last log entry.
+func (r *recovery) survivors() []responder {
+	return slices.DeleteFunc(slices.Clone(r.responders), func(st responder) bool { return st.Cluster != r.cluster })
+}
+
+// leaderWitness returns a survivor that knows a working leader. It prefers the leader itself, whose configuration is
+// the newest.
+func (r *recovery) leaderWitness() (witness responder, found bool) {
+	for _, st := range r.survivors() {
+		if st.Leader == st.Name {
+			return st, true
+		}
+		if st.Leader != "" {
+			witness, found = st, true
+		}
+	}
+	return witness, found
+}
+
+// refusalBesideLeader tells the operator how this node can return to the cluster that the witness belongs to.
+func (r *recovery) refusalBesideLeader(witness responder) error {
+	reason := fmt.Sprintf("its cluster is available, and %s leads it", witness.Leader)
+	if witness.lists(r.self.ID) {
+		return r.refusal(reason, r.startAdvice())
+	}
+	return r.refusal(fmt.Sprintf("%s. %s does not list this node as a member", reason, witness.Name),
+		"To add this node again, set its data aside, and start it empty with --join "+witness.addr)
+}
+
+func (r *recovery) refusal(reason, advice string) error {
+	return errorf(ErrData, "%s cannot be recovered: %s. Nothing was changed. %s", r.self.Name(), reason, advice)
+}
+
+// startAdvice says to restart this node, with its command line if the configuration has its addresses.
+func (r *recovery) startAdvice() string {
+	const advice = "Start it as before, with its keys and tokens"
+	if r.removed {
+		return advice
+	}
+	return advice + ": " + r.startCommand()
+}
+
+// startCommand is the command line that restarts this member.
+func (r *recovery) startCommand() string {
+	host, raftPort, _ := net.SplitHostPort(r.self.RaftAddr)
+	_, httpPort, _ := net.SplitHostPort(r.self.HTTPAddr)
+	line := fmt.Sprintf("dbdb --node-id %s --raft-port %s --http-port %s --data-dir %s", r.self.Name(), raftPort, httpPort, r.DataDir)
+	if !cluster.IsLoopback(host) {
+		line += " --bind 0.0.0.0"
+		if !net.ParseIP(host).IsUnspecified() {
+			line += " --advertise-host " + host
+		}
+	}
+	return line
+}
