@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"context"
 	"flag"
 	"io/fs"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"dbdb/tests/testkit"
+	"dbdb/tests/testkit/gotool"
 
 	"github.com/stretchr/testify/require"
 )
@@ -37,7 +39,7 @@ func TestMain(m *testing.M) {
 		panic(err)
 	}
 	flag.Parse()
-	if buildDir, err = os.MkdirTemp("", "dbdb"); err != nil {
+	if buildDir, err = gotool.MkdirTemp("dbdb"); err != nil {
 		panic(err)
 	}
 	defer os.RemoveAll(buildDir)
@@ -53,10 +55,9 @@ func TestMain(m *testing.M) {
 // buildBinary uses the flags of make build, so that all source trees share the build cache. Those flags compile
 // the standard library a second time, so with -short it reuses the packages that go test has compiled.
 func buildBinary(tree, output string) error {
-	build := exec.Command("go", "build", "-buildvcs=false", "-o", output, "./cmd/dbdb")
-	if !testing.Short() {
-		build = exec.Command("go", "build", "-trimpath", "-o", output, "./cmd/dbdb")
-		build.Env = append(build.Environ(), "CGO_ENABLED=0")
+	build := gotool.BuildLikeMake(context.Background(), output, "./cmd/dbdb")
+	if testing.Short() {
+		build = gotool.Build(context.Background(), output, "./cmd/dbdb")
 	}
 	build.Dir, build.Stderr = tree, os.Stderr
 	return build.Run()

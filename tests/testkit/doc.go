@@ -13,6 +13,7 @@
 //   - browser drives Chromium.
 //   - fakenode is a node without Raft.
 //   - fsync delays, blocks or skips the fsyncs of a file system.
+//   - gotool builds programs, also for the course, the grader and the playground.
 //   - ports reserves real TCP ports.
 //   - simcluster runs a cluster whose messages and fsyncs take a chosen time.
 //   - simnode runs a node that can crash, on a network and a disk that the caller controls.

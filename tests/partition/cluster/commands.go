@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"dbdb/tests/partition/history"
+	"dbdb/tests/testkit/gotool"
 
 	"github.com/stretchr/testify/require"
 )
@@ -21,10 +22,7 @@ const binaryVariable = "PARTITION_TEST_BINARY"
 // BuildBinary builds the dbdb binary that NewProcesses runs. Call it before RerunInNamespaces.
 func BuildBinary(t *testing.T) {
 	binary := filepath.Join(t.TempDir(), "dbdb")
-	// The flags and the environment match "make build", so that both builds share Go's build cache.
-	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-o", binary, "dbdb/cmd/dbdb")
-	build.Env = append(build.Environ(), "CGO_ENABLED=0")
-	out, err := build.CombinedOutput()
+	out, err := gotool.BuildLikeMake(t.Context(), binary, "dbdb/cmd/dbdb").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	t.Setenv(binaryVariable, binary)
 }

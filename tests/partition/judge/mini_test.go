@@ -3,12 +3,12 @@ package judge
 import (
 	"flag"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"dbdb/tests/mutants/mutant"
+	"dbdb/tests/testkit/gotool"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -110,7 +110,7 @@ func buildMini(t *testing.T, m mutant.Mutant) (program string) {
 	defer os.RemoveAll(overlay)
 	program = filepath.Join(t.TempDir(), "mini")
 	overlayFile := filepath.Join(overlay, "overlay.json")
-	build := exec.Command("go", "build", "-buildvcs=false", "-overlay", overlayFile, "-o", program, "./cmd/mini")
+	build := gotool.Build(t.Context(), program, "-overlay", overlayFile, "./cmd/mini")
 	out, err := build.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return program

@@ -16,6 +16,7 @@ import (
 	"dbdb/tests/study/learn/grade"
 	"dbdb/tests/study/learn/judge"
 	"dbdb/tests/study/learn/workbook"
+	"dbdb/tests/testkit/gotool"
 )
 
 //go:embed chapters/[^.]*.txt testdata/reference.txt
@@ -80,7 +81,7 @@ func run(o options) error {
 
 	ctx, stop := untilSignal()
 	defer stop()
-	tempDir, err := os.MkdirTemp("", "learn")
+	tempDir, err := gotool.MkdirTemp("learn")
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"dbdb/tests/mutants/mutant"
 	"dbdb/tests/study/learn/display"
+	"dbdb/tests/testkit/gotool"
 )
 
 // This file starts the playground during the course.
@@ -22,7 +23,7 @@ const ownPlay = "#own/run"
 func buildPlayground(ctx context.Context, dir string, isOwn bool) (*exec.Cmd, error) {
 	server := exec.Command(filepath.Join(dir, "playground.exe")) // Windows needs the suffix.
 	server.Stdout, server.Stderr = os.Stdout, os.Stderr
-	build := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-o", server.Path)
+	build := gotool.Build(ctx, server.Path)
 	if !isOwn {
 		overlay, err := mutant.Mutant{}.Overlay()
 		if err != nil {
@@ -43,7 +44,7 @@ func buildPlayground(ctx context.Context, dir string, isOwn bool) (*exec.Cmd, er
 func runPlayground(args []string) error {
 	ctx, stop := untilSignal()
 	defer stop()
-	dir, err := os.MkdirTemp("", "playground")
+	dir, err := gotool.MkdirTemp("playground")
 	if err != nil {
 		return err
 	}
