@@ -210,7 +210,7 @@ func TestLeaseRecipes(t *testing.T) {
 		"reindex.sh": strings.Repeat("begin\nreindex\nend\n", 3),
 		"server":     strings.Repeat("begin\nleader\nend\n", 3),
 	} {
-		line := regexp.MustCompile(`(?m)^dbdb .* \./` + script + ` .*$`).FindString(text)
+		line := regexp.MustCompile(`(?m)^dbdb .* \./` + script + `$`).FindString(text)
 		require.NotEmpty(t, line, script)
 		work := "#!/bin/sh\necho begin >> $0.log; dbdb list --keys >> $0.log; sleep 0.3; echo end >> $0.log\n"
 		s.writeScript(script, work)
