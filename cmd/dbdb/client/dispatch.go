@@ -78,7 +78,6 @@ func hasPrefix(words, prefix []string) bool {
 // start parses the rest of the command line, connects, and runs the command.
 func (c *client) start(ctx context.Context, cmd Command, args []string, env cli.Environment) error {
 	misuse := func(err error) error { return cli.Misuse(c.usageLine(cmd), "%v", err) }
-	c.nodes = []string{defaultNode(env)} // --http replaces this default.
 	var wantsHelp bool
 	specs := slices.Concat(c.flagsOf(cmd), cmd.Own, []cli.Flag{cli.Help(&wantsHelp)}, cmd.Late)
 	words, given, err := cli.Parse(specs, args, cmd.takes)
@@ -96,6 +95,9 @@ func (c *client) start(ctx context.Context, cmd Command, args []string, env cli.
 		return misuse(err)
 	}
 	c.words = words
+	if len(c.nodes) == 0 {
+		c.nodes, c.usesDefaultNode = []string{defaultNode(env)}, true
+	}
 
 	if cmd.Local != nil {
 		return cmd.Local(c.Out)
