@@ -8,9 +8,16 @@ import (
 	"dbdb/kvstore"
 	"dbdb/kvstore/cluster"
 	"dbdb/raft/replica"
+	"dbdb/tests/testkit"
 	"dbdb/tests/testkit/apitest"
 	"dbdb/tests/testkit/fakenode"
 )
+
+// The tests of the documents' examples run curl and Python, which would use the user's proxy.
+func TestMain(m *testing.M) {
+	testkit.ClearSettings()
+	m.Run()
+}
 
 // The fake serves injected failures, exact interleavings, benchmarks, fuzzing, and options that dbdbtest lacks
 // (hostnames, connection limits). Package httpapi_test uses real nodes.

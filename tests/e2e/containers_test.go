@@ -60,7 +60,8 @@ func newComposition(t *testing.T) *composition {
 	testkit.WriteFile(t, filepath.Join(c.dir, "docker-compose.yml"), file)
 	c.command = append(c.command, "-p", c.project)
 
-	shell(t, "make", "-C", "../..", "docker", "IMAGE="+image)
+	// The image runs as another user, so it must not depend on a generous umask.
+	shell(t, "bash", "-c", "umask 077; make -C ../.. docker IMAGE="+image)
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Log(c.run("logs"))

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,11 +11,13 @@ import (
 )
 
 // The README tells its reader to export DBDB_DATA_DIR, and the reader may then run the tests in that terminal.
+// Many companies also set http_proxy.
 func TestTestsIgnoreTheUsersSettings(t *testing.T) {
 	readSources()
 	usersData := filepath.Join(t.TempDir(), "data")
 	tests := exec.Command(os.Args[0], "-test.short", "-test.v", "-test.run=^TestReadmeWalkthrough$")
 	tests.Env = append(os.Environ(), binaryVariable+"="+binary, "DBDB_DATA_DIR="+usersData, "DBDB_TOKEN_FILE=missing")
+	tests.Env = append(tests.Env, fmt.Sprint("http_proxy=http://127.0.0.1:", freePorts(1)[0]), "no_proxy=", "NO_PROXY=")
 
 	assert.Contains(t, mustRun(t, tests), "--- PASS: TestReadmeWalkthrough")
 	assert.NoDirExists(t, usersData)

@@ -13,6 +13,7 @@ trap 'rm -rf "$context"' EXIT
 mkdir "$context/data"
 arch=$(docker version -f '{{.Server.Arch}}')
 CGO_ENABLED=0 GOOS=linux GOARCH=$arch go build "$@" -trimpath -o "$context/dbdb" ./cmd/dbdb
+chmod 755 "$context/dbdb" "$context/data" # The image runs as another user, whatever the umask is here.
 sed -n '/^FROM scratch/,$p' Dockerfile |
 	sed -e 's|--from=build ||' -e 's|/src/bin/dbdb|dbdb|' -e 's| /data /data| data /data|' >"$context/Dockerfile"
 docker build -t "$image" "$context"
