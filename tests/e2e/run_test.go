@@ -132,3 +132,38 @@ func TestMakeRunStopsFrozenNodes(t *testing.T) {
 	awaitFakeNodes(t, cmd, 0)
 	assert.NoError(t, cmd.Wait())
 }
+
+func TestShortLogOfMakeRun(t *testing.T) {
+	for line, want := range map[string]string{
+		`level=INFO msg="snapshot written" node=node1 index=29 term=2 took=3ms`: "node1  snapshot written, up to entry 29",
+		`level=INFO msg="node3 joined" node=node3 members=3`:                    "node3  joined",
+		`level=WARN msg="node2 steps down" node=node2`:                          "node2  WARN steps down",
+		`level=INFO msg="node2 is down" node=node1`:                             "node1  node2 is down",
+	} {
+		cmd := runScript(t, `"$@"; read`) // This shell keeps the terminal open.
+		node := "#!/bin/sh\necho 'time=2026-01-02T03:04:05.678Z " + line + "' >&2\n"
+		require.NoError(t, os.WriteFile(filepath.Join(cmd.Dir, "node"), []byte(node), 0o700))
+		_, screen := startOnTerminal(t, cmd)
+
+		want = "03:04:05.678 " + want + "\r\n"
+		testkit.Eventually(t, "the log shows "+want, func() bool { return strings.Contains(screen.String(), want) })
+	}
+}
+
+func TestMakeRunShowsOnlyErrorsWhileItStops(t *testing.T) {
+	const lastWords = `for level in INFO WARN ERROR; do echo "time=1T2Z level=$level msg=\"last words\" node=$4"; done`
+	cmd := runScript(t, `"$@"; read`) // This shell keeps the terminal open.
+	node := strings.Replace(fakeNode, `echo "$4 stops"`, lastWords, 1)
+	require.NoError(t, os.WriteFile(filepath.Join(cmd.Dir, "node"), []byte(node), 0o700))
+	_, screen := startOnTerminal(t, cmd)
+	awaitFakeNodes(t, cmd, 3)
+	script, err := strconv.Atoi(strings.TrimSpace(readFile(t, filepath.Join(cmd.Dir, "data/run.pid"))))
+	require.NoError(t, err)
+
+	require.NoError(t, syscall.Kill(script, syscall.SIGTERM))
+
+	const ending = "The nodes have stopped. Their data is in ./data, and make clean-data deletes it.\r\n"
+	testkit.Eventually(t, "the script's last line appears", func() bool { return strings.HasSuffix(screen.String(), ending) })
+	assert.Equal(t, 3, strings.Count(screen.String(), "last words"), screen.String())
+	assert.Equal(t, 3, strings.Count(screen.String(), "ERROR last words"), screen.String())
+}

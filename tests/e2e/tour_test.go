@@ -1,8 +1,6 @@
 package e2e
 
 import (
-	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -49,14 +47,4 @@ func TestToursCommandsInstallASnapshot(t *testing.T) {
 	u.makeStop()
 	assert.Contains(t, log.String(), "node3 needs a snapshot")
 	assert.Contains(t, log.String(), `"snapshot received" node=node3`)
-}
-
-func TestShortLogOfMakeRunKeepsASnapshotsIndex(t *testing.T) {
-	const line = `time=2026-01-02T03:04:05.678Z level=INFO msg="snapshot written" node=node1 index=29 term=2 took=3ms`
-	cmd := runScript(t, `"$@"; read`) // This shell keeps the terminal open.
-	require.NoError(t, os.WriteFile(filepath.Join(cmd.Dir, "node"), []byte("#!/bin/sh\necho '"+line+"' >&2\n"), 0o700))
-	_, screen := startOnTerminal(t, cmd)
-
-	const want = "03:04:05.678 node1  snapshot written, up to entry 29\r\n"
-	testkit.Eventually(t, "the log shows "+want, func() bool { return strings.Contains(screen.String(), want) })
 }
