@@ -18,7 +18,7 @@ func (s *session) isAtEndOfChapter() bool {
 
 // finishChapter runs all the student's functions together.
 func (s *session) finishChapter() error {
-	if err := s.book.Reload(); err != nil {
+	if err := s.resume(); err != nil {
 		return err
 	}
 	s.print("\nYour functions now run together, in clusters with faults. This takes some seconds.\n")

@@ -40,6 +40,18 @@ func TestRestoringOverwritesNothing(t *testing.T) {
 	assert.Equal(t, "earlier work", read(t, ownFile+workbook.PausedSuffix))
 }
 
+func TestRestoringBesideAnOpenCourseKeepsTheWorkInOneFile(t *testing.T) {
+	s := newBeginner(t)
+	writeCode(t, s, "mine()")
+	s.isCorrect = true
+	require.NoError(t, restore())
+
+	require.NoError(t, s.press(keyEnter))
+
+	assert.Empty(t, workbook.PausedFiles())
+	assert.Regexp(t, `(?s)mine\(\).*\) startElection\(`, read(t, ownFile))
+}
+
 func TestPausedWorkIsNotGradedAsUnwritten(t *testing.T) {
 	s := newBeginner(t)
 	writeCode(t, s, "mine()")

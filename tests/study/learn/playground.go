@@ -57,11 +57,12 @@ func runPlayground(args []string) error {
 	if err := server.Start(); err != nil {
 		return err
 	}
-	context.AfterFunc(ctx, func() { _ = server.Process.Kill() })
+	context.AfterFunc(ctx, func() { _ = server.Process.Signal(os.Interrupt) })
 	return server.Wait()
 }
 
-// openPlayground opens the playground at an address, and ends the server that it started before.
+// openPlayground opens the playground at an address, and ends the server that it started before. The new server
+// then gets the same port, which the student may have forwarded.
 func (s *session) openPlayground(address string) error {
 	display.Status("Compiling the playground …")
 	defer display.Status("")
@@ -71,7 +72,7 @@ func (s *session) openPlayground(address string) error {
 	if err != nil {
 		return err
 	}
-	server.Args = append(server.Args, "-http", "localhost:0", "-open", address)
+	server.Args = append(server.Args, "-open", address)
 	server.Stdout = s.out
 	s.playground = server
 	return server.Start()

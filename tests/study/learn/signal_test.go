@@ -1,7 +1,9 @@
 package main
 
 import (
+	"context"
 	"os"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -17,6 +19,22 @@ func TestCtrlBackslashLetsTheCourseCleanUp(t *testing.T) {
 	defer stop()
 	require.NoError(t, syscall.Kill(os.Getpid(), syscall.SIGQUIT))
 	<-ctx.Done()
+}
+
+func TestCtrlCNamesTheWayBackToTheShippedCode(t *testing.T) {
+	keyboard, terminal, err := pty.Open()
+	require.NoError(t, err)
+	defer terminal.Close()
+	defer keyboard.Close()
+	s := newBeginner(t)
+	var out strings.Builder
+	ctx, pressCtrlC := context.WithCancel(t.Context())
+	s.ctx, s.out = ctx, &out
+
+	pressCtrlC()
+	s.interact(terminal)
+
+	require.Contains(t, out.String(), "make learn RESTORE=1 restores the shipped code")
 }
 
 // A student with one terminal may press Ctrl-Z, edit the exercise, and return with fg.

@@ -13,19 +13,23 @@ import (
 	"golang.org/x/term"
 )
 
-// pollPeriod is how often the session looks for a saved file.
-const pollPeriod = 100 * time.Millisecond
+const (
+	// pollPeriod is how often the session looks for a saved file.
+	pollPeriod = 100 * time.Millisecond
+	// wordGap is the pause that ends a typed word. It is longer than most typists take between two letters.
+	wordGap = 300 * time.Millisecond
+)
 
 // run begins an exercise and judges it. On a terminal, it then responds to keys and saves until the student quits.
 func (s *session) run(selected []*course.Exercise) error {
-	if err := s.book.Resume(); err != nil {
+	if err := s.resume(); err != nil {
 		return err
 	}
 	if err := s.start(selected); err != nil {
 		return err
 	}
 	s.showVerdict()
-	if len(selected) == 0 {
+	if len(selected) == 0 && s.ctx.Err() == nil {
 		s.showOtherMistakes()
 	}
 	if term.IsTerminal(int(os.Stdin.Fd())) {
@@ -35,6 +39,7 @@ func (s *session) run(selected []*course.Exercise) error {
 }
 
 func (s *session) interact(terminal *os.File) {
+	defer s.print("\nmake learn resumes here.\nmake learn RESTORE=1 restores the shipped code, and keeps yours.\n")
 	defer s.closePlayground()
 	resumed := make(chan os.Signal, 1)
 	signal.Notify(resumed, syscall.SIGCONT)
@@ -43,6 +48,8 @@ func (s *session) interact(terminal *os.File) {
 	defer useLines(terminal)
 	keys := make(chan byte)
 	go readKeys(terminal, keys)
+	words := make(chan string)
+	go joinWords(keys, words)
 	poll := time.Tick(pollPeriod)
 	for {
 		select {
@@ -50,12 +57,11 @@ func (s *session) interact(terminal *os.File) {
 			return
 		case <-resumed: // After Ctrl-Z, the shell has reset the terminal.
 			useSingleKeys(terminal)
-		case key := <-keys:
-			if key == keyQuit {
-				s.print("make learn resumes here. make learn RESTORE=1 restores the shipped code, and keeps yours.\n")
+		case word, isOpen := <-words:
+			if !isOpen || word == string(keyQuit) {
 				return
 			}
-			if err := s.press(key); err != nil {
+			if err := s.respond(word); err != nil && s.ctx.Err() == nil {
 				s.print(display.Error(err))
 			}
 		case <-poll:
@@ -66,15 +72,36 @@ func (s *session) interact(terminal *os.File) {
 	}
 }
 
-// readKeys sends each key that is pressed. The end of the input counts as quitting.
+// readKeys sends each key that is pressed, until the input ends.
 func readKeys(terminal *os.File, keys chan<- byte) {
+	defer close(keys)
 	key := make([]byte, 1)
 	for {
 		if _, err := terminal.Read(key); err != nil {
-			keys <- keyQuit
 			return
 		}
 		keys <- key[0]
+	}
+}
+
+// joinWords sends the keys that were pressed in quick succession as one word. A student may type a shell command into
+// the wrong terminal, and its letters must not act as keys. Enter ends a word, and is a word only by itself.
+func joinWords(keys <-chan byte, words chan<- string) {
+	defer close(words)
+	for first := range keys {
+		word := []byte{first}
+		for isTyping := first != keyEnter; isTyping; {
+			select {
+			case key, isOpen := <-keys:
+				isTyping = isOpen && key != keyEnter
+				if isTyping {
+					word = append(word, key)
+				}
+			case <-time.After(wordGap):
+				isTyping = false
+			}
+		}
+		words <- string(word)
 	}
 }
 

@@ -22,6 +22,9 @@ func (s *session) showVerdict() {
 	}
 	finding, err := s.judgeCurrent()
 	display.Status("")
+	if s.ctx.Err() != nil { // The student has pressed Ctrl-C, so there is no verdict.
+		return
+	}
 
 	s.finding = finding
 	s.isJudged = err == nil

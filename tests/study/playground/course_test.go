@@ -4,13 +4,17 @@ import (
 	"bufio"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"testing/fstest"
@@ -83,24 +87,67 @@ func TestMakePlaygroundIgnoresAnExerciseThatDoesNotCompile(t *testing.T) {
 	require.NoError(t, err)
 	assert.Contains(t, string(site), "learn -playground -- -site")
 
-	playground := exec.Command("make", "-s", "playground", "REPORT=-open=false -http localhost:0 "+killedLog)
-	playground.Env = append(os.Environ(), "GOFLAGS=-trimpath -buildvcs=false") // The copy then shares the build cache with the cores.
-	playground.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	playground.Stderr = t.Output()
-	out, err := playground.StdoutPipe()
-	require.NoError(t, err)
-	require.NoError(t, playground.Start())
-	defer playground.Wait()
-	defer syscall.Kill(-playground.Process.Pid, syscall.SIGINT)
-	line, err := bufio.NewReader(out).ReadString('\n')
-	require.NoError(t, err)
+	url, _ := makePlayground(t, "-open=false -http localhost:0 "+killedLog)
 
-	response, err := http.Get(strings.TrimSpace(line[strings.Index(line, "http://"):]) + "scripts.json")
+	response, err := http.Get(url + "scripts.json")
 	require.NoError(t, err)
 	defer response.Body.Close()
 	var scripts []script
 	require.NoError(t, json.NewDecoder(response.Body).Decode(&scripts))
 	assert.Equal(t, elections, scripts[len(scripts)-len(elections):], "the replay is that of the shipped code")
+}
+
+// makePlayground runs make playground until it serves. pressCtrlC ends it as a terminal would, and returns what it
+// has printed since.
+func makePlayground(t *testing.T, args string) (url string, pressCtrlC func() string) {
+	playground := exec.Command("make", "-s", "playground", "REPORT="+args)
+	playground.Env = append(os.Environ(), "GOFLAGS=-trimpath") // The copy then shares the build cache with the cores.
+	playground.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	pipe, err := playground.StdoutPipe()
+	require.NoError(t, err)
+	playground.Stderr = playground.Stdout
+	require.NoError(t, playground.Start())
+	out := bufio.NewReader(pipe)
+	pressCtrlC = sync.OnceValue(func() string {
+		_ = syscall.Kill(-playground.Process.Pid, syscall.SIGINT) // After a failure, make has already ended.
+		rest, _ := io.ReadAll(out)
+		_ = playground.Wait() // make dies of the signal.
+		return string(rest)
+	})
+	t.Cleanup(func() { pressCtrlC() })
+	line, _ := out.ReadString('\n')
+	start := strings.Index(line, "http://")
+	if start < 0 {
+		t.Fatal(line + pressCtrlC())
+	}
+	return strings.TrimSpace(line[start:]), pressCtrlC
+}
+
+// The stub for the browser stays in the foreground, as xdg-open does if no browser runs yet.
+func TestCtrlCStopsThePlaygroundButNotItsBrowser(t *testing.T) {
+	if testing.Short() || signal.Ignored(os.Interrupt) {
+		t.Skip("compiles the playground, and needs Ctrl-C, which a background job ignores")
+	}
+	t.Chdir("../../..")
+	stubs := t.TempDir()
+	const browser = "#!/bin/sh\necho $$ >\"$0.new\"; mv \"$0.new\" \"${0%/*}/pid\"; exec sleep 600\n"
+	for _, opener := range []string{"xdg-open", "open"} {
+		require.NoError(t, os.WriteFile(filepath.Join(stubs, opener), []byte(browser), 0o700))
+	}
+	t.Setenv("PATH", stubs+":"+os.Getenv("PATH"))
+	_, pressCtrlC := makePlayground(t, "-http localhost:0")
+	var pid int
+	testkit.Eventually(t, "the browser runs", func() bool {
+		text, _ := os.ReadFile(filepath.Join(stubs, "pid"))
+		pid, _ = strconv.Atoi(strings.TrimSpace(string(text)))
+		return pid != 0
+	})
+	defer syscall.Kill(pid, syscall.SIGKILL)
+	group, err := syscall.Getpgid(pid)
+	require.NoError(t, err)
+
+	assert.Equal(t, pid, group, "Ctrl-C must not reach the browser's process group")
+	assert.Equal(t, "\nThe playground has stopped.\n", pressCtrlC())
 }
 
 func TestOwnLinkOnUneditedCodeIsExplained(t *testing.T) {

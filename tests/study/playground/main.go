@@ -7,8 +7,7 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"os/exec"
-	"runtime"
+	"os/signal"
 	"strings"
 	"syscall"
 )
@@ -39,7 +38,7 @@ func main() {
 	}
 }
 
-// serve runs the HTTP server until it fails. The first of args may be a URL fragment to open, such as
+// serve runs the HTTP server until Ctrl-C. The first of args may be a URL fragment to open, such as
 // #puzzle/3. The other args are files with a cluster's reports or logs, whose elections become scenarios.
 // compiled names the core whose code this process has.
 func serve(address string, args []string, open bool, compiled string) error {
@@ -66,11 +65,21 @@ func serve(address string, args []string, open bool, compiled string) error {
 		return err
 	}
 	url := "http://" + l.Addr().String() + "/" + fragment
+	interrupts := make(chan os.Signal, 1)
+	signal.Notify(interrupts, os.Interrupt)
 	fmt.Println("Serving the playground (Ctrl-C stops it): " + url)
 	if open {
-		openBrowser(url)
+		_ = browserCommand(url).Start() // If there is no browser, the user still has the URL.
 	}
-	return http.Serve(l, newServer(snapshotSources(), compiled))
+	failure := make(chan error, 1)
+	go func() { failure <- http.Serve(l, newServer(snapshotSources(), compiled)) }()
+	select {
+	case err := <-failure:
+		return err
+	case <-interrupts:
+		fmt.Println("\nThe playground has stopped.")
+		return nil
+	}
 }
 
 // onFailingCode makes free play run on a student's functions, if there are any. Tests print
@@ -80,16 +89,4 @@ func onFailingCode(fragment string) string {
 		return "#own/" + fragment[1:]
 	}
 	return fragment
-}
-
-// openBrowser opens url in the default browser. It ignores errors, because serve has printed the URL.
-func openBrowser(url string) {
-	command := "xdg-open"
-	switch runtime.GOOS {
-	case "darwin":
-		command = "open"
-	case "windows":
-		command = "explorer"
-	}
-	_ = exec.Command(command, url).Start()
 }

@@ -52,7 +52,7 @@ func (w *Workbook) Resume() error {
 // move renames a file, but never overwrites one.
 func move(from, to string) error {
 	if _, err := os.Stat(to); !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("both %s and %s exist: delete the one that you do not need", from, to)
+		return fmt.Errorf("both %s and %s exist, and each may hold work: copy what you need into one, and move the other elsewhere", from, to)
 	}
 	return os.Rename(from, to)
 }
