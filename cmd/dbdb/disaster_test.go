@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"dbdb/kvstore"
 	"dbdb/kvstore/cluster"
 	"dbdb/raft"
 	"dbdb/raft/wal"
@@ -233,6 +234,25 @@ func (n *testNode) appendOwnRemoval(remaining *testNode) {
 	})
 }
 
+// replaceLogBySnapshot replaces a log that ends with a configuration. The snapshot lies beyond the log's end, so that
+// no entry is kept.
+func (n *testNode) replaceLogBySnapshot() {
+	n.withData(func(dir *wal.Dir) error {
+		disk, store := dir.Log().Restored(), kvstore.New()
+		for _, e := range disk.Entries {
+			if e.Kind == raft.EntryCommand {
+				store.Apply(e.Index, e.Data)
+			}
+		}
+		last := disk.Entries[len(disk.Entries)-1]
+		configuration, err := raft.DecodeConfiguration(last.Data)
+		require.NoError(n.t, err)
+		snapshot := raft.Snapshot{Index: last.Index + 1, Term: last.Term, Configuration: configuration, ConfigurationIndex: last.Index}
+		require.NoError(n.t, dir.Snapshots().Write(snapshot, store.Snapshot()))
+		return dir.Log().Save(raft.Save{Seq: 1, Term: disk.Term, VotedFor: disk.VotedFor, Snapshot: snapshot})
+	})
+}
+
 func TestRemovedNodeIsRecoveredOnlyWithItsFlag(t *testing.T) {
 	removals := map[string]func(m *machine) (removed *testNode){
 		"uncommitted": func(m *machine) *testNode {
@@ -247,6 +267,12 @@ func TestRemovedNodeIsRecoveredOnlyWithItsFlag(t *testing.T) {
 			haltAll(node1, node2)
 			return node1
 		},
+		"in a snapshot": func(m *machine) *testNode {
+			node1, node2 := m.stoppedPair()
+			node1.appendOwnRemoval(node2)
+			node1.replaceLogBySnapshot()
+			return node1
+		},
 	}
 	for name, remove := range removals {
 		t.Run(name, func(t *testing.T) {
@@ -257,7 +283,7 @@ func TestRemovedNodeIsRecoveredOnlyWithItsFlag(t *testing.T) {
 				code, stdout, stderr := node1.runRecover("--yes")
 				assert.Equal(t, exitData, code)
 				assert.Empty(t, stdout)
-				assert.Regexp(t, "it was removed .* may live on at addresses .* If no other survivor exists, add --even-if-removed\n$", stderr)
+				assert.Regexp(t, "it was removed .* may live on at addresses .* If none exists, .* add --even-if-removed\n$", stderr)
 				assert.Equal(t, before, node1.identity())
 
 				code, stdout, stderr = node1.runRecover("--yes", "--even-if-removed")

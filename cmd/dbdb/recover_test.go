@@ -192,7 +192,7 @@ func TestRecoverDryRunChangesNoFile(t *testing.T) {
   dropped members: node2 \(voter, localhost:\d+\)
 Acknowledged writes that are missing from node1's log are lost\.
 Unacknowledged writes in node1's log may become committed\.
-Recover the survivor whose last entry has the highest term, and then the highest index: see "dbdb help recover"\.
+Among the survivors of the same old cluster, choose the highest term, then the highest index: see "dbdb help recover"\.
 $`, stdout)
 		assert.Equal(t, "dbdb: nothing was changed: add --yes to proceed\n", stderr)
 		assert.True(t, maps.Equal(before, readAllFiles(t, node1.dir)), "a file was changed")
@@ -273,7 +273,7 @@ func TestRecoverRefusesOtherDirectories(t *testing.T) {
 		node1.start().awaitLog("belongs to no cluster yet")
 		refused("dbdb: data directory "+node1.dir+" is in use by another dbdb (pid ", "--data-dir", node1.dir)
 		node1.halt()
-		refused("dbdb: "+node1.dir+" never belonged to a cluster: start node1 with --peers, --bootstrap or --join\n",
+		refused("dbdb: "+node1.dir+" cannot be recovered: it has no log of any cluster, so node1 is no survivor\n",
 			"--data-dir", node1.dir)
 		refused("dbdb: data directory "+node1.dir+" holds the data of \"node1\", not \"node2\"\n",
 			"--data-dir", node1.dir, "--node-id", "node2")

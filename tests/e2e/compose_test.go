@@ -52,19 +52,25 @@ func (c *composition) restore() {
 	app.awaitRecovery()
 }
 
-// recoverNode2 deletes the volume of node1, and recovers node2 as the manual says. node3 is a second survivor.
-func (c *composition) recoverNode2() {
+// recoverTwice deletes the volume of node1. As the manual says, it recovers node2, and then starts again from node3.
+func (c *composition) recoverTwice() {
 	c.run("rm", "-s", "-f", "node1")
 	shell(c.t, "docker", "volume", "rm", c.project+"_node1")
 	blocks := shellBlock.FindAllStringSubmatch(manualSection(c.t, "deployment.md", "Recovery with Compose"), -1)
-	require.Len(c.t, blocks, 3)
+	require.Len(c.t, blocks, 4)
+	printPlans, recoverNode2, startOthers, putBackNode3 := blocks[0][1], blocks[1][1], blocks[2][1], blocks[3][1]
 
-	plans, _ := c.script("set +e\n" + blocks[0][1]).CombinedOutput() // A plan exits with 2.
+	plans, _ := c.script("set +e\n" + printPlans).CombinedOutput() // A plan exits with 2.
 	require.Equal(c.t, 2, strings.Count(string(plans), "last log entry"), "%s", plans)
-	c.runScript(blocks[1][1])
-	c.runScript(blocks[2][1])
+	c.runScript(recoverNode2 + startOthers)
+	awaitVoters(c.servers)
+	c.servers[0].set("kept", "only in the first recovery")
 
-	require.Contains(c.t, shell(c.t, "tar", "-tf", filepath.Join(c.dir, "node3.tar")), "data/identity.json")
+	copies, _ := filepath.Glob(filepath.Join(c.dir, "node3-*.tar"))
+	require.Len(c.t, copies, 1)
+	defineSetAside, _, _ := strings.Cut(startOthers, "set_aside node1")
+	c.runScript(defineSetAside + strings.Replace(putBackNode3, "COPY", copies[0], 1))
+	c.runScript(strings.NewReplacer("node2", "node3", "node3", "node2").Replace(recoverNode2 + startOthers))
 }
 
 // upgradeRecipe returns the manual's commands for a rolling upgrade.
@@ -154,7 +160,7 @@ func TestDockerCompose(t *testing.T) {
 	c.restore()
 	kept("without node1")
 
-	c.recoverNode2()
+	c.recoverTwice()
 	awaitVoters(c.servers)
 	kept("without node1")
 }

@@ -63,7 +63,8 @@ func Recover(cfg RecoverConfig) error {
 	}
 	if r.removed && !r.EvenIfRemoved {
 		return r.refusal(`it was removed from its cluster, or had not finished joining it. The cluster may live on at addresses that this node does not know`,
-			`Look for the other nodes, and follow "dbdb help recover". If no other survivor exists, add --even-if-removed`)
+			`Look for other survivors, and follow "dbdb help recover". `+
+				"If none exists, or to compare this node's plan with theirs, add --even-if-removed")
 	}
 	r.printPlan()
 	if !r.Confirmed {
@@ -101,7 +102,7 @@ func (r *recovery) read(fsys wal.FS, name string) (err error) {
 	last, term := lastEntry(r.state)
 	switch {
 	case id.Cluster == "" || id.Founding || last == 0:
-		return errorf(ErrData, "%s never belonged to a cluster: start %s with --peers, --bootstrap or --join", r.DataDir, id.Node)
+		return errorf(ErrData, "%s cannot be recovered: it has no log of any cluster, so %s is no survivor", r.DataDir, id.Node)
 	case term > raft.MaxTerm-2: // Recovery needs one term for the new configuration, and one for an election.
 		return errorf(ErrData, "%s cannot be recovered: its last entry has the maximum term", r.DataDir)
 	}

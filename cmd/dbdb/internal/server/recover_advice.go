@@ -22,32 +22,34 @@ its data. Writes that never reached the survivor that you recover are lost.
    If the nodes belong to two clusters, first read "Two clusters" below.
 2. Stop all nodes.
 3. On every survivor, run dbdb recover without --yes. That changes nothing, and
-   prints the last log entry. A removed node needs --even-if-removed: first make
-   sure that its cluster does not live on at other addresses.
+   prints the node's cluster and last log entry. A removed node needs
+   --even-if-removed: make sure that its cluster does not live on elsewhere.
+   If the plans name different clusters, first read "Two clusters" below.
 4. Choose the survivor whose last entry has the highest term. Compare indexes
    only if the terms are equal. Do not choose by dbdb status, because the worse
    log can have the higher index. On that node, repeat the command with --yes.
-5. Set the data of all other nodes aside: rename the data directory or, if it is
-   a mount point, move its contents into a subfolder.
+5. Set the data of all other nodes aside: give the data directory a new, unused
+   name or, if it is a mount point, move its contents into a new subfolder.
 6. Start the recovered node with its old command line, and check your keys.
 7. Start the others with --join and the recovered node's HTTP address, in place
-   of --bootstrap. A node with --peers may have that address in its list
-   instead. Without it, the others can form an empty cluster.
+   of --bootstrap. A node with --peers needs --join too, unless its list has that
+   address. Nodes that do not know that address can form an empty cluster.
 8. Let the clients return. Delete the old data only once you miss nothing.
 
 Starting again from another survivor loses every write since the first recovery.
-So first run dbdb export, and then stop all nodes. Set their data aside, put back
-that survivor's data, and continue at step 3.
+So first run dbdb export, from which you can import those keys later. Then stop
+all nodes, set their data aside, put back that survivor's data, and go to step 3.
 
-Two clusters: find out how the newer cluster began. dbdb list --http <address>
-shows the keys of a cluster that serves.
-* After a restore or a recovery, the newer cluster has the current data. Do not
-  recover a node of the old cluster, unless you mean to start again. Stop that
-  node, set its data aside, and start it with --join.
-* Nodes without data may have formed the newer cluster by accident. Export what
-  clients have written to it, stop its nodes, and set their data aside. Start the
-  nodes of the old cluster. If they are a quorum, run dbdb members remove for
-  each of the others, and let those join as in step 7. Otherwise go to step 2.
+Two clusters: their logs cannot be compared. Find out which cluster has your keys,
+and how the other began. dbdb list --http <address> asks a cluster that serves.
+* If a restore or dbdb recover created one cluster to replace the other, keep the
+  replacement. Do not recover a node that is left over from the replaced cluster.
+  Stop that node, set its data aside, and start it with --join.
+* Nodes without data may have formed a cluster by accident, even after a recovery.
+  If it serves, export what clients have written to it. Stop its nodes, and set
+  their data aside. Start the nodes that have your keys. If they are no quorum, go
+  to step 2. Otherwise run dbdb members remove for each stopped node that
+  dbdb members lists, and let the stopped nodes join as in step 7.
 `
 
 // printPlan prints what will happen, what may be lost, and what runs at the members' addresses.
@@ -76,7 +78,7 @@ func (r *recovery) printPlan() {
 	if r.forming {
 		fmt.Fprintf(r.Out, "%s stops waiting for a majority of --peers, and accepts writes alone.\n", r.self.Name())
 	}
-	fmt.Fprintln(r.Out, `Recover the survivor whose last entry has the highest term, and then the highest index: see "dbdb help recover".`)
+	fmt.Fprintln(r.Out, `Among the survivors of the same old cluster, choose the highest term, then the highest index: see "dbdb help recover".`)
 	for _, warning := range r.warnings() {
 		fmt.Fprintln(r.Out, "Warning: "+warning)
 	}
@@ -124,7 +126,7 @@ func (r *recovery) printNextSteps(id string) {
 	}
 	fmt.Fprintf(r.Out, "Done: %s is the only member of the new cluster %s.\n", r.self.Name(), cluster.ShortCluster(id))
 	if len(r.warnings()) > 0 {
-		fmt.Fprintf(r.Out, "Heed the warnings above first. If another node has better data, do not start %s, and skip these steps.\n", r.self.Name())
+		fmt.Fprintf(r.Out, "Heed the warnings above first. If another node has better data, do not start %s: set its data aside, and skip these steps.\n", r.self.Name())
 	}
 	if r.removed {
 		fmt.Fprintf(r.Out, removedNextSteps, r.self.Name())
@@ -137,12 +139,12 @@ func (r *recovery) printNextSteps(id string) {
 const nextSteps = `1. Keep clients away. Stop the other nodes, and set their data aside, but do not delete it.
 2. Start %[1]s with its old command line, and check your keys. If it has moved, use its new address here and in step 3.
 3. Start the others with --join %[2]s, in place of --bootstrap.
-   A node with --peers may have %[2]s in its list instead. Without it, the others can form an empty cluster.
+   A node with --peers needs --join too, unless its list has %[2]s. Otherwise they can form an empty cluster.
 If keys are missing, "dbdb help recover" says how to start again from another survivor.
 `
 
 // removedNextSteps takes the recovered node's name. Any node of the old cluster may have later writes than a removed node.
-const removedNextSteps = `1. Keep clients away. Leave the data of all other nodes as it is, because it may have those writes.
+const removedNextSteps = `1. Keep clients away. Keep the data of every other node, because it may have those writes.
 2. Start %[1]s with its old command line, and check your keys.
 3. Add new nodes with --join and the HTTP address of %[1]s.
 If another survivor turns up, "dbdb help recover" says how to start again from it.

@@ -33,12 +33,12 @@ func TestSummary(t *testing.T) {
 		{[]api.NodeReport{up, behind, down}, "node1", "The cluster cannot write until node2 has caught up.", "bad"},
 		{[]api.NodeReport{up, led, down}, "", "This node is cut off from the leader: node1 hears from none, but node2 last reported node3 as the leader.", "bad"},
 		{[]api.NodeReport{up, up, down}, "", "The cluster does not serve: the nodes are electing a leader.", "bad"},
-		{[]api.NodeReport{up, down, down}, "", "This node is cut off: node1 reaches no other node, and 2 of 3 are needed. If node2 and node3 are down, start node2 or node3; otherwise check the network.", "bad"},
-		{[]api.NodeReport{up, refuses, down}, "", "This node is cut off: node1 reaches no other node, and 2 of 3 are needed. If node3 is down, start node3; otherwise check the network.", "bad"},
+		{[]api.NodeReport{up, down, down}, "", "This node is cut off: node1 reaches no other node, and 2 of 3 are needed. If node2 and node3 are down, start node2 or node3; otherwise check the network. " + RecoveryAdvice + ".", "bad"},
+		{[]api.NodeReport{up, refuses, down}, "", "This node is cut off: node1 reaches no other node, and 2 of 3 are needed. If node3 is down, start node3; otherwise check the network. " + RecoveryAdvice + ".", "bad"},
 		{[]api.NodeReport{up, refuses, refuses}, "", "This node is cut off: node1 reaches no other node, and 2 of 3 are needed. node2 and node3 run, but refuse it.", "bad"},
-		{[]api.NodeReport{up, down}, "", "This node is cut off: node1 reaches no other node, and 2 of 2 are needed. If node2 is down, start node2; otherwise check the network.", "bad"},
-		{[]api.NodeReport{up, down, down, down, down}, "", "This node is cut off: node1 reaches no other node, and 3 of 5 are needed. If node2, node3, node4 and node5 are down, start 2 of node2, node3, node4 and node5; otherwise check the network.", "bad"},
-		{[]api.NodeReport{up, up, down, down, down}, "", "This node is cut off: node1 reaches only node2, and 3 of 5 are needed. If node3, node4 and node5 are down, start node3, node4 or node5; otherwise check the network.", "bad"},
+		{[]api.NodeReport{up, down}, "", "This node is cut off: node1 reaches no other node, and 2 of 2 are needed. If node2 is down, start node2; otherwise check the network. " + RecoveryAdvice + ".", "bad"},
+		{[]api.NodeReport{up, down, down, down, down}, "", "This node is cut off: node1 reaches no other node, and 3 of 5 are needed. If node2, node3, node4 and node5 are down, start 2 of node2, node3, node4 and node5; otherwise check the network. " + RecoveryAdvice + ".", "bad"},
+		{[]api.NodeReport{up, up, down, down, down}, "", "This node is cut off: node1 reaches only node2, and 3 of 5 are needed. If node3, node4 and node5 are down, start node3, node4 or node5; otherwise check the network. " + RecoveryAdvice + ".", "bad"},
 	} {
 		for k := range tc.voters {
 			tc.voters[k].Name = string(append([]byte("node"), byte('1'+k)))
