@@ -3,6 +3,7 @@ package mutant
 import (
 	"encoding/json"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -186,4 +187,43 @@ func TestOverlayKeepsLineNumbersAndHidesSolutions(t *testing.T) {
 	require.NoError(t, err)
 	line := "//line " + filepath.Join(root, "raft/vote.go")
 	assert.Contains(t, string(mutated), "const limit = 1\n"+line+":4\n\nfunc (r *Raft) vote(term int) bool {\n"+line+":9\n\tr.votes++\n")
+}
+
+func TestEditedFilesAreThoseThatTheStudentChanged(t *testing.T) {
+	if _, err := exec.LookPath("git"); err != nil {
+		t.Skip("needs git")
+	}
+	const (
+		commit = "git -c user.name=test -c user.email= commit --allow-empty -m test; "
+		stage  = "git add .; "
+		edit   = "echo // edited >>raft/vote.go; "
+	)
+	edited := []string{"raft/vote.go"}
+	for name, c := range map[string]struct {
+		commands string
+		want     []string
+	}{
+		"committed":                       {stage + commit, nil},
+		"committed and edited":            {stage + commit + edit, edited},
+		"committed, with a staged edit":   {stage + commit + edit + stage, edited},
+		"committed, with a new file":      {stage + commit + "echo package raft >raft/new.go; " + stage, []string{"raft/new.go"}},
+		"untracked":                       {commit, nil},
+		"staged":                          {commit + stage, nil},
+		"staged by name only":             {commit + "git add -N .", nil},
+		"staged and edited":               {commit + stage + edit, edited},
+		"staged without a commit":         {stage, nil},
+		"staged without a commit, edited": {stage + edit, edited},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inProject(t, source)
+			// The project is a folder in the student's own repository.
+			shell := exec.Command("sh", "-ec", "git init; mkdir dbdb; mv raft dbdb; cd dbdb; "+c.commands)
+			shell.Env = []string{"PATH=" + os.Getenv("PATH")} // The user's settings could ask for a signature.
+			out, err := shell.CombinedOutput()
+			require.NoError(t, err, "%s", out)
+			t.Chdir("dbdb")
+
+			assert.Equal(t, c.want, EditedFiles())
+		})
+	}
 }

@@ -41,14 +41,21 @@ func Shipped(text string) string { return disabled.ReplaceAllString(text, "${1}$
 
 // EditedFiles returns the files of the core that differ from git's HEAD by more than the course's own changes. A
 // forgotten edit there changes the verdicts of the course, and the lessons. Without git, it returns no files.
+//
+// If HEAD lacks the core, as when a download is staged but not committed, the staged files count as the shipped code.
 func EditedFiles() (files []string) {
-	diff := exec.Command("git", "diff", "--name-only", "--relative", "HEAD", "--",
+	revision, selection := "HEAD", "HEAD"
+	if err := exec.Command("git", "cat-file", "-e", "HEAD:./raft").Run(); err != nil {
+		revision = ""                 // Without a revision, git reads its index.
+		selection = "--diff-filter=a" // After git add -N, the index has a file's name but no text to compare.
+	}
+	diff := exec.Command("git", "diff", "--name-only", "--relative", selection, "--",
 		"raft/*.go", "kvstore/*.go", ":!raft/node", ":!kvstore/cluster", ":!*_test.go", ":!*/"+StudentFile)
 	paths, _ := diff.Output()
 	for _, path := range strings.Fields(string(paths)) {
-		committed, _ := exec.Command("git", "show", "HEAD:./"+path).Output()
+		original, _ := exec.Command("git", "show", revision+":./"+path).Output()
 		current, _ := os.ReadFile(path)
-		if Shipped(string(current)) != Shipped(string(committed)) {
+		if Shipped(string(current)) != Shipped(string(original)) {
 			files = append(files, path)
 		}
 	}
