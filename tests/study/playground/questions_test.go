@@ -33,7 +33,7 @@ func (v visitor) typeLogs(text string) {
 // follow opens an address without loading the page again.
 func (v visitor) follow(fragment string) {
 	v.t.Helper()
-	v.value(fmt.Sprintf("new Promise((resolve) => { addEventListener('hashchange', () => resolve('')); location.hash = %q })", fragment))
+	v.leaveFor(fragment)
 	v.await()
 }
 

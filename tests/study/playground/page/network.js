@@ -7,6 +7,7 @@ import { $, el, fill, termColor } from './dom.js'
 import { angleOf, between, ringPositions } from './geometry.js'
 import { drawLosses, drawMessages } from './messages.js'
 import { isRecording, isShown, isUp, isWatching, narratedStep, play, stepBefore } from './play.js'
+import { currentVisit } from './visit.js'
 import { roleName } from './words.js'
 
 // positions holds the center of each server, in the coordinates of the SVG.
@@ -111,9 +112,13 @@ function partitionCommand(a, b) {
 export function listenForCuts(execute) {
   const box = $('ring')
   let start
+  let visit
   const point = (event) => new DOMPoint(event.clientX, event.clientY).matrixTransform(box.getScreenCTM().inverse())
-  const isLong = (end) => start && Math.hypot(end.x - start.x, end.y - start.y) > 30
-  box.addEventListener('pointerdown', (event) => { start = event.pointerType !== 'touch' && !isWatching() && point(event) })
+  const isLong = (end) => start && !visit.isOver && Math.hypot(end.x - start.x, end.y - start.y) > 30
+  box.addEventListener('pointerdown', (event) => {
+    start = event.pointerType !== 'touch' && !isWatching() && point(event)
+    visit = currentVisit()
+  })
   box.addEventListener('pointermove', (event) => {
     const end = point(event)
     if (!isLong(end)) return
