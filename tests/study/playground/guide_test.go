@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -30,9 +31,14 @@ func (v visitor) pressNextUntilRest() (advice string) {
 	v.t.Helper()
 	for presses := 0; v.sees("#on:enabled") && !v.sees(".verdict"); presses++ {
 		require.Less(v.t, presses, 100, "Next loops")
-		advice += v.Text("#telling") + "\n"
+		reason := v.Text("#telling")
+		advice += reason + "\n"
 		v.click("#on")
 		require.False(v.t, v.sees(".refusal"), "Next is refused")
+		if strings.Contains(reason, "Send it a write") {
+			rejected := v.value("[...document.querySelectorAll('.client.rejected')].map((card) => card.textContent).join()")
+			require.NotContains(v.t, rejected, "write", "the write that Next advises is rejected")
+		}
 	}
 	return advice + v.Text("#telling")
 }
@@ -101,6 +107,12 @@ func TestNextSaysWhyItRests(t *testing.T) {
 		v.pressNextUntilRest()
 		assert.Contains(t, v.Text("#telling"), want, script)
 	}
+}
+
+func TestNextAdvisesNoWriteDuringALeadershipTransfer(t *testing.T) {
+	v := visit(t, serveHere(t)+"#free/99/cluster+3/timeout+n1/settle/crash+n2/transfer+to+n2+at+n1")
+	advice := v.pressNextUntilRest()
+	assert.Regexp(t, `(?s)n1 rejects writes until its leadership transfer.*Send it a write.*try to lose`, advice)
 }
 
 func TestNextAloneSolvesNoPuzzle(t *testing.T) {

@@ -113,7 +113,7 @@ function suggestDelivery({ way: [oldest] }) {
 
 function suggestWrite({ servers, clients, leader }) {
   const hasLatestTerm = leader && servers.filter(isUp).every((s) => s.term <= leader.term) // Otherwise it may soon step down.
-  if (!hasLatestTerm || clients.some(isWrite)) return
+  if (!hasLatestTerm || leader.transferring || clients.some(isWrite)) return
   return { command: `set ${leader.name} x=1`, reason: `${leader.name} is the leader. Send it a write.` }
 }
 
@@ -133,7 +133,12 @@ function helpfulTimers(now) {
 function suggestWait({ leaders, electable, waiting, isLagging }) {
   const reason = 'Let time pass. A server stops waiting for another server only after a timeout.'
   // This is long enough for a leader to step down without a quorum, or to give up a leadership transfer.
-  if (electable.length > 0 || leaders.some((s) => s.transferring)) return { command: 'run 160', reason }
+  const longWait = 'run 160'
+  const transferring = leaders.find((s) => s.transferring)
+  if (transferring) {
+    return { command: longWait, reason: `${transferring.name} rejects writes until its leadership transfer succeeds or times out. Let time pass.` }
+  }
+  if (electable.length > 0) return { command: longWait, reason }
   // This is long enough to resend lost requests. In a longer time, a server that is cut off could depose every leader.
   if (waiting || isLagging) return { command: 'run 20', reason }
 }
