@@ -92,10 +92,30 @@ func TestOnAPhone(t *testing.T) {
 	assert.Equal(t, "auto", touchAction, "a swipe scrolls")
 	assert.False(t, v.sees(".link.cut"), "a swipe does not partition")
 
+	assert.True(t, v.isOnScreen("#commentary li"), "the newest line is on the screen with the ring")
+	v.checkHeaderFits()
+
 	v.Read("location.hash = '#lessons/08-figure-8', scrollTo(0, 0), true", new(bool))
 	v.Await("document.querySelector('#title').textContent === 'Figure 8'")
 	assert.True(t, v.isOnScreen("#telling"))
 	assert.True(t, v.isOnScreen("[data-server=n5] .log"), "the logs are on the screen with the story")
+
+	v.follow(solvedPuzzle)
+	v.checkHeaderFits()
+	v.follow("#logs")
+	v.Click("#fates a")
+	v.awaitText("#telling", "These are your logs")
+	v.checkHeaderFits()
+}
+
+// checkHeaderFits checks that the title is whole, and that nothing in the header is beyond the window's edge.
+func (v visitor) checkHeaderFits() {
+	v.t.Helper()
+	for _, selector := range []string{"#title", "#stage header"} {
+		var hidden int
+		v.Read("((e) => e.scrollWidth - e.clientWidth)(document.querySelector('"+selector+"'))", &hidden)
+		assert.Zero(v.t, hidden, "%s: pixels of %s are cut off", v.Text("#title"), selector)
+	}
 }
 
 // isOnScreen reports whether an element can be seen without scrolling.
