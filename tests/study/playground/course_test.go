@@ -198,6 +198,21 @@ func TestLessonsNameAForgottenEdit(t *testing.T) {
 	v.Picture("edited.png")
 }
 
+func TestManyEditedFilesFitIntoTheHeader(t *testing.T) {
+	t.Chdir("../../..")
+	files := []string{"raft/replica/replica.go", "raft/log.go", "raft/raft.go", "raft/rules.go", "raft/transfer.go", "kvstore/list.go"}
+	address := serveExcept(t, newServer(snapshotSources(), shippedCore), "/edits.json", func(w http.ResponseWriter, _ *http.Request) {
+		assert.NoError(t, json.NewEncoder(w).Encode(files))
+	})
+	v := visit(t, address+"#free/0/cluster+3")
+	assert.Equal(t, "on your edit of raft/replica/replica.go and 5 other files", v.Text("#own"))
+	assert.Equal(t, strings.Join(files, "\n"), v.value("document.querySelector('#own').title"))
+	for _, width := range []int{1280, 800, 390} {
+		v.Resize(width, 800)
+		v.checkHeaderFits()
+	}
+}
+
 func TestTheCodePaneSpoilsNoExercise(t *testing.T) {
 	const header = "func (r *Raft) vote(a RequestVoteArgs) bool {\n"
 	const rules = "func (r *Raft) _(t Term) { // observeTerm is in exercises.go\n}\n" + header + "\tr.votedFor = theAnswer\n}\n"
