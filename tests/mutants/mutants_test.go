@@ -17,7 +17,7 @@ import (
 func inRoot(t *testing.T) {
 	t.Helper()
 	t.Chdir("../..")
-	t.Setenv("TMPDIR", t.TempDir())
+	t.Setenv("GOTMPDIR", t.TempDir())
 }
 
 // Running the tests on every mutant takes long. This test quickly finds the edits that no longer match.

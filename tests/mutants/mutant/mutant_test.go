@@ -57,7 +57,7 @@ func (q *queue[T]) vote() {
 // inProject makes the working directory a project whose only file is raft/vote.go.
 func inProject(t *testing.T, text string) {
 	t.Chdir(t.TempDir())
-	t.Setenv("TMPDIR", t.TempDir())
+	t.Setenv("GOTMPDIR", t.TempDir())
 	require.NoError(t, os.Mkdir("raft", 0o700))
 	require.NoError(t, os.WriteFile("raft/vote.go", []byte(text), 0o600))
 }
@@ -127,9 +127,18 @@ func TestErrorNamesTheMutantAndTheEdit(t *testing.T) {
 		_, err := m.Overlay()
 		assert.ErrorContains(t, err, "all-wrong.mutant, edit 2: "+want)
 	}
-	leftovers, err := os.ReadDir(os.TempDir())
+	leftovers, err := os.ReadDir(os.Getenv("GOTMPDIR"))
 	require.NoError(t, err)
 	assert.Empty(t, leftovers)
+}
+
+func TestOverlayHonorsGOTMPDIR(t *testing.T) {
+	inProject(t, source)
+
+	dir, err := Mutant{}.Overlay()
+
+	require.NoError(t, err)
+	assert.Equal(t, os.Getenv("GOTMPDIR"), filepath.Dir(dir))
 }
 
 func TestDiffHasAHunkForEachDistantChange(t *testing.T) {

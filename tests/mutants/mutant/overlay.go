@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"dbdb/tests/testkit/gotool"
 )
 
 // Overlay creates a temporary folder with mutated copies of the files, and with overlay.json for the -overlay
@@ -46,7 +48,7 @@ func (m Mutant) text(file string) (string, error) {
 }
 
 func newOverlay(texts map[string]string) (dir string, err error) {
-	dir, err = os.MkdirTemp("", "mutant")
+	dir, err = gotool.MkdirTemp("mutant")
 	if err != nil {
 		return "", err
 	}

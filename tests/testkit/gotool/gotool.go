@@ -1,10 +1,13 @@
 // Package gotool builds programs for the project's tools and tests, in a way that works on any user's machine.
+// It also recognizes when the machine is to blame for a failure.
 package gotool
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 )
 
@@ -26,13 +29,53 @@ func BuildLikeMake(ctx context.Context, output, pkg string) *exec.Cmd {
 	return build
 }
 
+// Command returns a go command for judging a student's code. It keeps its temporary files in dir, which comes from
+// MkdirTemp, and must not be the root of a module.
+//
+// The command ignores the user's GOFLAGS, because flags such as -buildmode, -race and -gcflags change what is compiled.
+func Command(ctx context.Context, dir string, args ...string) *exec.Cmd {
+	command := exec.CommandContext(ctx, "go", args...)
+	command.Env = append(os.Environ(),
+		"GOFLAGS=-buildvcs=false", // An empty value would not override a setting that was made with go env -w.
+		"GOTMPDIR="+dir,
+		"TMPDIR="+dir, // The linker and the C compiler ignore GOTMPDIR.
+	)
+	return command
+}
+
 // MkdirTemp creates a temporary folder from which programs will run. Like the go command, it prefers GOTMPDIR, which
-// users set if their usual temporary folder is small or forbids programs.
+// users set if their usual temporary folder is small or forbids programs. The returned path is absolute.
 func MkdirTemp(pattern string) (string, error) {
-	// Unlike os.Getenv, go env also knows a setting that was made with go env -w.
-	parent, err := exec.Command("go", "env", "GOTMPDIR").Output()
+	parent, err := filepath.Abs(cmp.Or(setting("GOTMPDIR"), os.TempDir()))
 	if err != nil {
 		return "", err
 	}
-	return os.MkdirTemp(strings.TrimSpace(string(parent)), pattern)
+	dir, err := os.MkdirTemp(parent, pattern)
+	if err != nil {
+		return "", folderFault("the temporary folder "+parent, "GOTMPDIR", err)
+	}
+	return dir, nil
+}
+
+// setting returns a variable from the environment, or else from the file that go env -w writes. Starting go env would
+// be too slow for the tests that create hundreds of folders.
+func setting(name string) string {
+	if value := os.Getenv(name); value != "" {
+		return value
+	}
+	file := os.Getenv("GOENV")
+	if file == "" {
+		config, err := os.UserConfigDir()
+		if err != nil {
+			return ""
+		}
+		file = filepath.Join(config, "go", "env")
+	}
+	text, _ := os.ReadFile(file) // Without the file, nothing is set.
+	for line := range strings.Lines(string(text)) {
+		if value, isSet := strings.CutPrefix(line, name+"="); isSet {
+			return strings.TrimSpace(value)
+		}
+	}
+	return ""
 }
