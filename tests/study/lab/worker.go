@@ -101,12 +101,19 @@ func publish(r Result) {
 }
 
 // runWorker starts this test's own program as a worker.
-func runWorker(job Job) []Result { return RunWorker(context.Background(), "", os.Args[0], job) }
+func runWorker(job Job) []Result {
+	results, err := RunWorker(context.Background(), "", os.Args[0], job)
+	check(err)
+	return results
+}
 
 // RunWorker starts a compiled test in a folder, and returns between 1 and job.Count results. Only the last can be a failure.
-func RunWorker(ctx context.Context, dir, binary string, job Job) (results []Result) {
-	file, err := os.CreateTemp("", "raft-lab")
-	check(err)
+// An error means that the worker could not start, which is no fault of the servers.
+func RunWorker(ctx context.Context, dir, binary string, job Job) (results []Result, err error) {
+	file, err := os.CreateTemp(cmp.Or(dir, os.Getenv("GOTMPDIR")), "raft-lab")
+	if err != nil {
+		return nil, err
+	}
 	defer os.Remove(file.Name())
 	defer file.Close()
 	encodedJob, err := json.Marshal(job)
@@ -124,6 +131,9 @@ func RunWorker(ctx context.Context, dir, binary string, job Job) (results []Resu
 	worker.Stderr = output
 	worker.WaitDelay = time.Second // A child of the worker may keep the output open.
 	exitError := worker.Run()
+	if worker.Process == nil && ctx.Err() == nil {
+		return nil, exitError
+	}
 
 	decoder := json.NewDecoder(file)
 	for {
@@ -133,15 +143,15 @@ func RunWorker(ctx context.Context, dir, binary string, job Job) (results []Resu
 		}
 		results = append(results, r)
 		if !r.HasPassed() {
-			return results
+			return results, nil
 		}
 	}
 	if exitError == nil && len(results) > 0 {
-		return results
+		return results, nil
 	}
 	results = results[:min(len(results), job.Count-1)] // A worker that fails after its last seed fails that seed.
 	job.Seed += len(results)
-	return append(results, output.result(job, exitError))
+	return append(results, output.result(job, exitError)), nil
 }
 
 // check ends the test after an error that is no fault of the servers.

@@ -172,7 +172,7 @@ func TestSubmissionThatPrintsWithoutEndGetsResultsAtTheLimit(t *testing.T) {
 	writeFile(t, folder, "added.go", `package main; func init() { for { println("again") } }`)
 	s, err := newSubmission(folder)
 	require.NoError(t, err)
-	defer os.RemoveAll(s.dir)
+	defer os.RemoveAll(s.temp)
 	binary, err := s.compile(t.Context(), false)
 	require.NoError(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)

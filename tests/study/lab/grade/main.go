@@ -15,6 +15,8 @@ import (
 	"os"
 	"os/signal"
 	"time"
+
+	"dbdb/tests/testkit/gotool"
 )
 
 const usage = "usage: go run ./tests/study/lab/grade [-o results.json] [-limit 7m] [-parts 1,2] [-from 1] [-seeds 150] [-joining=false] FOLDER"
@@ -41,12 +43,17 @@ func main() {
 
 	r, err := grade(ctx, flags.Arg(0), p)
 	err = cmp.Or(context.Cause(interruptible), err) // After Ctrl-C, the score would be too low.
+	if gotool.IsFault(err) {
+		removeResults(*resultsPath) // The results of an earlier run would pass for this run's.
+		log.Fatalf("Nothing was graded, because %v.", err)
+	}
 	if err != nil {
 		log.Fatal(err)
 	}
 	fmt.Printf("%s: %g of %d points\n%s", flags.Arg(0), r.Score, p.maxPoints(), r.Output)
 	err = r.write(*resultsPath)
 	if err != nil {
+		removeResults(*resultsPath) // A full disk leaves half a file.
 		log.Fatal(err)
 	}
 }
@@ -58,7 +65,7 @@ func grade(ctx context.Context, folder string, p plan) (*results, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer os.RemoveAll(s.dir)
+	defer os.RemoveAll(s.temp)
 	r, err := s.score(ctx, p)
 	if err != nil {
 		return nil, err

@@ -43,6 +43,14 @@ func (r *results) write(path string) error {
 	return os.WriteFile(path, append(text, '\n'), 0o644)
 }
 
+// removeResults removes only a regular file, because the path may be /dev/null or /dev/stdout.
+func removeResults(path string) {
+	info, err := os.Lstat(path)
+	if err == nil && info.Mode().IsRegular() {
+		_ = os.Remove(path) // The exit code already says that there is no grade.
+	}
+}
+
 // shorten keeps the beginning of a message, and ends it with a line break.
 func shorten(message string) string {
 	const maxBytes = 3000

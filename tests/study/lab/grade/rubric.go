@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dbdb/tests/study/lab"
+	"dbdb/tests/testkit/gotool"
 )
 
 const (
@@ -36,6 +37,9 @@ func (s *submission) score(ctx context.Context, p plan) (*results, error) {
 		r.Output += limitNote
 		return r, nil
 	}
+	if gotool.IsFault(err) {
+		return nil, err
+	}
 	if err != nil {
 		r.Output += "The submission does not compile: " + shorten(err.Error())
 		return r, nil
@@ -50,6 +54,9 @@ func (s *submission) score(ctx context.Context, p plan) (*results, error) {
 	}
 	for _, part := range p.parts {
 		r.Tests = append(r.Tests, g.scoreRandomRuns(ctx, part))
+	}
+	if g.fault != nil {
+		return nil, g.fault
 	}
 	r.Output = s.notes + lab.DescribeLocking(g.passedSeeds)
 	if ctx.Err() != nil {
@@ -66,6 +73,8 @@ type grading struct {
 	plain, race  string // are the paths of the two programs
 	hasTriedRace bool
 	passedSeeds  []lab.Result
+	// fault is the first fault of the machine. After it, nothing more runs, and all scores are void.
+	fault error
 }
 
 func (g *grading) scoreSteps(ctx context.Context, part lab.Part, all []lab.Job) test {
@@ -115,9 +124,12 @@ func (g *grading) hasRaceDetector(ctx context.Context) bool {
 	if !g.hasTriedRace {
 		g.hasTriedRace = true
 		binary, err := g.compileWithRace(ctx)
-		if err == nil {
+		switch {
+		case err == nil:
 			g.race = binary
-		} else if ctx.Err() == nil {
+		case gotool.IsFault(err): // Without the check, a data race would get full marks.
+			g.fault = err
+		case ctx.Err() == nil:
 			g.notes += "Not checked: data races, because the race detector cannot run here: " + shorten(err.Error())
 		}
 	}
@@ -127,7 +139,11 @@ func (g *grading) hasRaceDetector(ctx context.Context) bool {
 // run stops at a job's first failure, and describes it.
 func (g *grading) run(ctx context.Context, binary string, job lab.Job) (passed []lab.Result, failure string) {
 	for job.Count > 0 {
-		for _, r := range lab.RunWorker(ctx, g.dir, binary, job) {
+		results := g.runWorker(ctx, binary, job)
+		if g.fault != nil {
+			return passed, g.fault.Error()
+		}
+		for _, r := range results {
 			command := r.Command()
 			if binary != g.plain && !strings.HasSuffix(command, " -race") {
 				command += " -race"
@@ -144,4 +160,20 @@ func (g *grading) run(ctx context.Context, binary string, job lab.Job) (passed [
 		}
 	}
 	return passed, ""
+}
+
+// runWorker sets g.fault if the worker cannot start, or has no room to write its results.
+func (g *grading) runWorker(ctx context.Context, binary string, job lab.Job) []lab.Result {
+	if g.fault != nil {
+		return nil
+	}
+	results, err := lab.RunWorker(ctx, g.dir, binary, job)
+	if err != nil {
+		g.fault = gotool.StartFault(g.temp, err)
+		return nil
+	}
+	if results[len(results)-1].HasExited {
+		g.fault = gotool.CheckFolder(g.temp)
+	}
+	return results
 }

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"dbdb/tests/testkit/gotool"
 )
 
 // ownFiles are the handout's files that a student edits.
@@ -17,7 +19,8 @@ var ownFiles = []string{"raft.go", "disk.go", "snapshot.go", "members.go"}
 
 // submission is a fresh handout with a student's files.
 type submission struct {
-	dir string
+	temp string // holds all files of the grading, and the caller removes it
+	dir  string // is the handout's folder in temp
 	// notes tell the student and the teacher what was graded, and what was not.
 	notes string
 }
@@ -27,18 +30,19 @@ func newSubmission(folder string) (*submission, error) {
 	if err != nil {
 		return nil, err
 	}
-	dir, err := os.MkdirTemp("", "raft-grade")
+	temp, err := gotool.MkdirTemp("raft-grade")
 	if err != nil {
 		return nil, err
 	}
 	top := filepath.Join(folder, tops[0])
-	s := &submission{dir: dir, notes: fmt.Sprintf("The graded folder is %s.\n", top)}
+	s := &submission{temp: temp, dir: filepath.Join(temp, "handout")}
+	s.notes = fmt.Sprintf("The graded folder is %s.\n", top)
 	if len(tops) > 1 {
 		s.notes += fmt.Sprintf("Several folders have a raft.go. Only %s is graded.\n", tops[0])
 	}
 	err = s.fill(top)
 	if err != nil {
-		_ = os.RemoveAll(dir)
+		_ = os.RemoveAll(temp)
 		return nil, err
 	}
 	return s, nil
@@ -65,8 +69,12 @@ func findTops(folder string) (tops []string, err error) {
 
 // fill writes the handout, and adds the student's Go files, unless they are tests or would replace a given file.
 func (s *submission) fill(top string) error {
-	output, err := exec.Command("go", "run", "./tests/study/lab/handout", s.dir).CombinedOutput()
+	handout := gotool.Command(context.Background(), s.temp, "run", "-trimpath", "./tests/study/lab/handout", s.dir)
+	output, err := handout.CombinedOutput()
 	if err != nil {
+		if fault := gotool.CheckBuild(s.temp, string(output), err); fault != nil {
+			return fault
+		}
 		return fmt.Errorf("cannot write a handout; run this command in the project's root: %w\n%s", err, output)
 	}
 	missing := slices.Clone(ownFiles)
@@ -112,27 +120,34 @@ func (s *submission) take(files fs.FS, name string) error {
 	}
 	err = os.MkdirAll(filepath.Dir(target), 0o755)
 	if err != nil {
-		return err
+		return gotool.WriteFault(s.temp, err)
 	}
-	return os.WriteFile(target, text, 0o644)
+	err = os.WriteFile(target, text, 0o644)
+	return gotool.WriteFault(s.temp, err)
 }
 
-// compile returns the path of the test's program, or else an error with the compiler's messages.
+// compile returns the path of the test's program, or else a gotool.Fault or an error with the compiler's messages.
 func (s *submission) compile(ctx context.Context, withRace bool) (string, error) {
 	binary := filepath.Join(s.dir, "plain.exe") // Windows needs this ending.
 	if withRace {
 		binary = filepath.Join(s.dir, "race.exe")
 	}
 	// With -trimpath, all submissions share the compiled lab. With -p=1, the compilers fit a small memory.
-	command := exec.CommandContext(ctx, "go", "test", "-c", "-trimpath", "-vet=off", "-p=1", fmt.Sprint("-race=", withRace), "-o", binary)
+	command := gotool.Command(ctx, s.temp, "test", "-c", "-trimpath", "-vet=off", "-p=1", fmt.Sprint("-race=", withRace), "-o", binary)
 	command.Dir = s.dir
-	command.Env = append(command.Environ(), "GOPROXY=off", "GOWORK=off", "GOFLAGS=")
+	command.Env = append(command.Environ(), "GOPROXY=off", "GOWORK=off")
 	command.WaitDelay = time.Second
 	output, err := command.CombinedOutput()
-	if err != nil {
-		return "", fmt.Errorf("%w\n%s", err, output)
+	if err == nil {
+		return binary, nil
 	}
-	return binary, nil
+	if ctx.Err() != nil {
+		return "", ctx.Err()
+	}
+	if fault := gotool.CheckBuild(s.temp, string(output), err); fault != nil {
+		return "", fault
+	}
+	return "", fmt.Errorf("%w\n%s", err, output)
 }
 
 // compileWithRace also starts the program, because some containers forbid the race detector's layout of memory.
