@@ -23,9 +23,13 @@ func (s *session) finishChapter() error {
 	}
 	s.print("\nYour functions now run together, in clusters with faults. This takes some seconds.\n")
 	grader := grade.Grader{Judge: s.judge, Book: s.book}
-	grades := grader.All(s.book.Written())
+	grades, err := grader.All(s.book.Written())
 	if s.ctx.Err() != nil {
 		return context.Cause(s.ctx)
+	}
+	if err != nil {
+		s.showFault(err, "press Enter again")
+		return nil
 	}
 	failures := slices.DeleteFunc(grades, func(g *grade.Grade) bool { return g.Status == grade.Passed })
 	if len(failures) > 0 {

@@ -17,7 +17,8 @@ import (
 func testGrades(t *testing.T, j *judge.Judge) {
 	w := withSolutions(t, "func (r *Raft) startElection() { r.currentTerm++ }\n"+named(t, "vote").Stub.Text())
 	grader := grade.Grader{Judge: j, Book: w}
-	grades := grader.All(raftCourse.Chapters[0].Exercises)
+	grades, err := grader.All(raftCourse.Chapters[0].Exercises)
+	require.NoError(t, err)
 	var text, document strings.Builder
 	assert.Error(t, grade.PrintText(&text, grades))
 	const want = `^✓ observeTerm \(unchanged\) ` +
@@ -46,7 +47,8 @@ func testRareMistake(t *testing.T, j *judge.Judge) {
 	skipsOnce := fmt.Sprintf("if os.Mkdir(%q, 0o700) == nil { return }\n", t.TempDir()+"/skipped")
 	w := withSolutions(t, "import \"os\"\nfunc (r *Raft) startElection() {\n"+skipsOnce+e.Reference+"}")
 	grader := grade.Grader{Judge: j, Book: w}
-	grades := grader.All([]*course.Exercise{e})
+	grades, err := grader.All([]*course.Exercise{e})
+	require.NoError(t, err)
 	assert.Equal(t, grade.Failed, grades[0].Status)
 	assert.Contains(t, grades[0].Message, "currentTerm")
 }

@@ -24,6 +24,8 @@ func TestJudge(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the core")
 	}
+	// Each of these flags would compile archives that the judge's own compiler and linker cannot use.
+	t.Setenv("GOFLAGS", "-buildmode=pie -race -cover -trimpath -mod=vendor")
 	j := judge.New(t.Context(), t.TempDir())
 	variants, bodies := loadVariants(t)
 	require.NoError(t, j.Compile(shippedWorkbook(t), nil))
@@ -173,7 +175,7 @@ func TestASignalLeavesNoFiles(t *testing.T) {
 	dir, tools := t.TempDir(), t.TempDir()
 	require.NoError(t, os.WriteFile(tools+"/go", []byte("#!/bin/sh\nexec sleep 60\n"), 0o700))
 	t.Setenv("PATH", tools+":"+os.Getenv("PATH"))
-	t.Setenv("TMPDIR", dir)
+	t.Setenv("GOTMPDIR", dir)
 	files := func() []string {
 		found, _ := filepath.Glob(dir + "/*")
 		return found

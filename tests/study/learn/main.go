@@ -89,7 +89,7 @@ func run(o options) error {
 	if isGrading {
 		grader := grade.Grader{Judge: judge.New(ctx, tempDir), Book: book}
 		err := printGrades(ctx, grader, o, selected)
-		if err != nil && len(mutant.StudentFiles(".")) > 0 { // Without such files, the edits are what was judged.
+		if err != nil && !gotool.IsFault(err) && len(mutant.StudentFiles(".")) > 0 { // Without such files, the edits are what was judged.
 			fmt.Fprint(os.Stderr, editsNotice())
 		}
 		return err
@@ -139,9 +139,12 @@ func printGrades(ctx context.Context, grader grade.Grader, o options, selected [
 	if o.grade {
 		selected = grade.Counted(grader.Book, o.rule, selected)
 	}
-	grades := grader.All(selected)
+	grades, err := grader.All(selected)
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
+	}
+	if err != nil {
+		return err
 	}
 	if o.grade {
 		return grade.PrintJSON(os.Stdout, grades)
@@ -149,7 +152,7 @@ func printGrades(ctx context.Context, grader grade.Grader, o options, selected [
 	if err := grade.SubmitTally(grades); err != nil {
 		return err
 	}
-	err := grade.PrintText(os.Stdout, grades)
+	err = grade.PrintText(os.Stdout, grades)
 	hasCompiled := grader.Judge.FullBuilds() > 0 // Code that does not compile has failed no check.
 	if err != nil && hasCompiled && len(mutant.StudentFiles(".")) == 0 {
 		return errChangedCore

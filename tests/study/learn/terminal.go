@@ -34,6 +34,8 @@ func (s *session) run(selected []*course.Exercise) error {
 	}
 	if term.IsTerminal(int(os.Stdin.Fd())) {
 		s.interact(os.Stdin)
+	} else if s.judge.Fault() != nil {
+		return errNoVerdict
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 
@@ -10,6 +11,7 @@ import (
 	"dbdb/tests/study/learn/judge"
 	"dbdb/tests/study/learn/rig"
 	"dbdb/tests/study/learn/source"
+	"dbdb/tests/testkit/gotool"
 )
 
 // showVerdict judges the saved files, and prints the verdict on the current exercise.
@@ -31,6 +33,9 @@ func (s *session) showVerdict() {
 	s.isCorrect = false
 	s.hasPassedChapter = false
 	switch {
+	case gotool.IsFault(err):
+		s.showFault(s.judge.Fault(), "save the file again")
+		s.showKeys()
 	case err != nil:
 		s.print(display.Error(err))
 		s.print(editsNotice())
@@ -47,6 +52,16 @@ func (s *session) showVerdict() {
 		s.isCorrect = true
 		s.showSuccess()
 	}
+}
+
+// errNoVerdict ends a session without a terminal, after showFault has named the cause.
+var errNoVerdict = errors.New("there is no verdict")
+
+// showFault reports a fault of the machine. It prints no ✗, which would mark the student's code as wrong.
+func (s *session) showFault(fault error, retry string) {
+	text := fault.Error()
+	sentence := strings.ToUpper(text[:1]) + text[1:] + "."
+	s.print(display.Wrap("", sentence+" Then "+retry+", or restart make learn if you have changed a setting."))
 }
 
 // editsNotice accompanies a failure, for which a student's function may not be to blame. It is empty if the core is unedited.
@@ -92,6 +107,10 @@ func (s *session) showOtherMistakes() {
 		finding, err := s.judge.Check(s.book, e, 0)
 		display.Status("")
 		if s.ctx.Err() != nil {
+			return
+		}
+		if fault := s.judge.Fault(); fault != nil {
+			s.showFault(fault, "save the file again")
 			return
 		}
 		if finding != nil || err != nil {

@@ -19,6 +19,7 @@ import (
 
 	"dbdb/tests/mutants/mutant"
 	"dbdb/tests/study/learn/overlay"
+	"dbdb/tests/testkit/gotool"
 )
 
 const runnerPackage = "dbdb/tests/study/learn/runner"
@@ -52,7 +53,7 @@ func (c *Compiler) FullBuilds() int { return c.fullBuilds }
 // Prepare does a full build for later builds to start from. It does not link the runner.
 func (c *Compiler) Prepare(o overlay.Overlay) error {
 	if err := c.writeOverlay(o); err != nil {
-		return err
+		return gotool.WriteFault(c.dir, err)
 	}
 	return c.compileAll(o)
 }
@@ -60,7 +61,7 @@ func (c *Compiler) Prepare(o overlay.Overlay) error {
 // Build builds the runner. It does a full build only if it must.
 func (c *Compiler) Build(o overlay.Overlay) error {
 	if err := c.writeOverlay(o); err != nil {
-		return err
+		return gotool.WriteFault(c.dir, err)
 	}
 	if c.fullBuilds > 0 {
 		err := c.compileChangesAndLink(o)
@@ -98,9 +99,8 @@ func (c *Compiler) writeOverlay(o overlay.Overlay) error {
 
 // compileAll is the full build. With -export, go list compiles each package, and prints the path of its archive.
 func (c *Compiler) compileAll(o overlay.Overlay) error {
-	listing, err := c.runGo("list", "-export", "-deps", "-buildvcs=false",
+	listing, err := c.runGo("list", "-export", "-deps",
 		"-gcflags=dbdb/...="+strings.Join(compileFlags, " "),
-		"-trimpath=false", // The paths must be those of compilePackage, whatever GOFLAGS says.
 		"-overlay="+c.overlayConfig(),
 		"-f", "{{if .Export}}{{.ImportPath}}={{.Export}}{{end}}",
 		runnerPackage)
@@ -204,5 +204,6 @@ func (c *Compiler) writeImportConfig(archives map[string]string) (file string, e
 		fmt.Fprintf(&text, "packagefile %s=%s\n", importPath, archive)
 	}
 	file = filepath.Join(c.dir, "importcfg")
-	return file, os.WriteFile(file, []byte(text.String()), 0o600)
+	err = os.WriteFile(file, []byte(text.String()), 0o600)
+	return file, gotool.WriteFault(c.dir, err)
 }

@@ -4,21 +4,22 @@ import (
 	"context"
 	"errors"
 	"os"
-	"os/exec"
 	"regexp"
 	"strings"
 
 	"dbdb/tests/study/learn/overlay"
+	"dbdb/tests/testkit/gotool"
 )
 
 // noise matches the parts of a compiler message that would distract a student: the line that names the package, what
 // precedes a file's path in the project, and the prefix of a generated name.
 var noise = regexp.MustCompile(`(?m)^# .*\n|^(?:\.\./)+|^/|` + overlay.YoursPrefix)
 
-// runGo runs the go command, and returns what it prints. On failure, the error holds the command's messages.
+// runGo runs the go command, and returns what it prints. On failure, the error is a gotool.Fault, or holds the
+// command's messages.
 func (c *Compiler) runGo(args ...string) (string, error) {
 	var stdout, stderr strings.Builder
-	cmd := exec.CommandContext(c.ctx, "go", args...)
+	cmd := gotool.Command(c.ctx, c.dir, args...)
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // This lets go remove its temporary files.
 	err := cmd.Run()
@@ -31,6 +32,9 @@ func (c *Compiler) runGo(args ...string) (string, error) {
 	messages := stderr.String()
 	if args[0] == "tool" { // The compiler prints its errors to stdout.
 		messages += stdout.String()
+	}
+	if fault := gotool.CheckBuild(c.dir, messages, err); fault != nil {
+		return "", fault
 	}
 	if messages == "" {
 		return "", err

@@ -43,8 +43,9 @@ type Grader struct {
 	Book  *workbook.Workbook
 }
 
-// All compiles the workbook, and grades exercises: first each alone, and then the passing ones together.
-func (g Grader) All(exercises []*course.Exercise) []*Grade {
+// All compiles the workbook, and grades exercises: first each alone, and then the passing ones together. After a
+// fault of the machine, it returns that fault and no grades.
+func (g Grader) All(exercises []*course.Exercise) ([]*Grade, error) {
 	defer display.Status("")
 	syntaxErr := g.Book.SyntaxError()
 	var compileErr error
@@ -73,7 +74,10 @@ func (g Grader) All(exercises []*course.Exercise) []*Grade {
 		grades = append(grades, grade)
 	}
 	g.Together(grades, passing)
-	return grades
+	if fault := g.Judge.Fault(); fault != nil {
+		return nil, fault
+	}
+	return grades, nil
 }
 
 // alone fills in the grade of a compiled solution by its direct cases.

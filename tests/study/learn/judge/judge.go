@@ -6,12 +6,14 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"sync/atomic"
 
 	"dbdb/tests/study/learn/compiler"
 	"dbdb/tests/study/learn/course"
 	"dbdb/tests/study/learn/overlay"
 	"dbdb/tests/study/learn/rig"
 	"dbdb/tests/study/learn/workbook"
+	"dbdb/tests/testkit/gotool"
 )
 
 // QuickSchedules is the number of random schedules that test one solution after a save.
@@ -22,6 +24,7 @@ type Judge struct {
 	ctx      context.Context
 	dir      string
 	compiler *compiler.Compiler
+	fault    atomic.Pointer[error]
 }
 
 // New returns a judge that keeps its temporary files in dir, and works until ctx ends.
@@ -32,8 +35,26 @@ func New(ctx context.Context, dir string) *Judge {
 // FullBuilds returns how often the judge has compiled all packages. Only such a build is slow.
 func (j *Judge) FullBuilds() int { return j.compiler.FullBuilds() }
 
+// Fault returns the first fault of the machine since the last Compile began, or nil. After such a fault, the judge's
+// errors say nothing about the solutions.
+func (j *Judge) Fault() error {
+	if fault := j.fault.Load(); fault != nil {
+		return *fault
+	}
+	return nil
+}
+
+// recordFault ignores an error that is no fault of the machine.
+func (j *Judge) recordFault(err error) {
+	if gotool.IsFault(err) {
+		fault := fmt.Errorf("nothing was judged, because %w", err)
+		j.fault.CompareAndSwap(nil, &fault)
+	}
+}
+
 // Compile builds the runner with the solutions of a workbook, and with variants.
 func (j *Judge) Compile(w *workbook.Workbook, variants overlay.Variants) error {
+	j.fault.Store(nil) // The student may have made room.
 	if err := w.SyntaxError(); err != nil {
 		return err
 	}
@@ -48,6 +69,7 @@ func (j *Judge) Compile(w *workbook.Workbook, variants overlay.Variants) error {
 		return err
 	}
 	err = j.compiler.Build(o)
+	j.recordFault(err)
 	if err != nil && outdatedCourse.MatchString(err.Error()) {
 		return fmt.Errorf("%w.\nThe course uses a name that the code no longer has. "+
 			"go test -short ./tests/study/learn lists the files to update", err)

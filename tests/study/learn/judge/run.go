@@ -1,6 +1,7 @@
 package judge
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -12,28 +13,43 @@ import (
 	"time"
 
 	"dbdb/tests/study/learn/rig"
+	"dbdb/tests/testkit/gotool"
 )
 
 // maxRun limits a run in case the runner's watchdog fails. The watchdog fires much sooner, and names the step.
 const maxRun = 5 * time.Minute
 
 // Run starts the runner for a job. It returns nil if the solutions pass, and an error if they crash the runner.
-// Several jobs may run at once.
+// The error may also be a fault of the machine, which Fault then returns. Several jobs may run at once.
 func (j *Judge) Run(job rig.Job) (*rig.Finding, error) {
+	if fault := j.Fault(); fault != nil {
+		return nil, fault
+	}
+	finding, err := j.run(job)
+	if err == nil {
+		return finding, nil
+	}
+	j.recordFault(err)
+	// The runner's output is deleted by now, so a solution that prints without end cannot make the folder look full.
+	j.recordFault(gotool.CheckFolder(j.dir))
+	return nil, cmp.Or(j.Fault(), err)
+}
+
+func (j *Judge) run(job rig.Job) (*rig.Finding, error) {
 	encodedJob, err := json.Marshal(job)
 	if err != nil {
 		return nil, err
 	}
 	dir, err := os.MkdirTemp(j.dir, "run")
 	if err != nil {
-		return nil, err
+		return nil, gotool.WriteFault(j.dir, err)
 	}
 	defer os.RemoveAll(dir)
 	verdictFile := filepath.Join(dir, "verdict.json")
 	// The runner reads its own output back and truncates the file, so each write must go to the file's current end.
 	output, err := os.OpenFile(filepath.Join(dir, "output"), os.O_CREATE|os.O_RDWR|os.O_APPEND, 0o600)
 	if err != nil {
-		return nil, err
+		return nil, gotool.WriteFault(j.dir, err)
 	}
 	defer output.Close()
 
@@ -45,9 +61,12 @@ func (j *Judge) Run(job rig.Job) (*rig.Finding, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
+	if runner.Process == nil {
+		return nil, gotool.StartFault(j.dir, exitErr)
+	}
 
 	verdict, err := os.ReadFile(verdictFile)
-	if err != nil {
+	if err != nil || len(verdict) == 0 {
 		printed, _ := os.ReadFile(output.Name()) // Without the output, the exit status must explain the crash.
 		return nil, explainCrash(string(printed), exitErr)
 	}
