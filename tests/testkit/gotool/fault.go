@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// megabytesToBuild exceeds the needs of the largest build, which has the race detector and an empty build cache.
+	// megabytesToBuild exceeds the temporary files of the largest build, which has -race and an empty build cache.
 	// The go command deletes its files when it fails, so the folder that it has filled is no longer full.
 	megabytesToBuild = 256
 	// megabytesToRun is enough for the files in which a compiled program reports its results.
@@ -49,7 +49,7 @@ func folderFault(folder, variable string, err error) error {
 	if noRoom.MatchString(err.Error()) {
 		return &Fault{
 			problem: fmt.Sprintf("%s has too little room (%v)", folder, err),
-			advice:  fmt.Sprintf("Make room for %d MB, or set %s to another folder", megabytesToBuild, variable),
+			advice:  fmt.Sprintf("Make room, or set %s to another folder", variable),
 		}
 	}
 	return &Fault{
@@ -99,32 +99,42 @@ var (
 // It returns nil if the code is to blame.
 func CheckBuild(dir, output string, buildErr error) error {
 	exit, hasStarted := errors.AsType[*exec.ExitError](buildErr)
-	switch {
-	case !hasStarted:
+	if !hasStarted {
 		return &Fault{problem: fmt.Sprintf("the go command could not run (%v)", buildErr), advice: "Check that go version works"}
-	case hasSourceError(output):
+	}
+	// With a full cache, the go command may reject a correct line, and say that a package "is not in std".
+	cache := buildCache()
+	if fault := checkCache(cache, megabytesToRun); fault != nil {
+		return fault
+	}
+	if hasSourceError(output) {
 		return nil
-	case !exit.Exited() || killedTool.MatchString(output):
+	}
+	if !exit.Exited() || killedTool.MatchString(output) {
 		return &Fault{problem: "a signal has killed the compiler", advice: "Check that the machine has enough free memory"}
 	}
-	megabytes := megabytesToRun
-	if noRoom.MatchString(output) {
-		megabytes = megabytesToBuild
+	if !noRoom.MatchString(output) {
+		return CheckFolder(dir)
 	}
-	// Most builds survive a full cache, so the cache is a suspect only if the go command has named it.
-	cache := buildCache()
-	if cache != "" && strings.Contains(output, cache) {
-		if err := checkRoom(cache, megabytes); err != nil {
-			return folderFault("Go's build cache "+cache, "GOCACHE", err)
+	if strings.Contains(output, cache) {
+		if fault := checkCache(cache, megabytesToBuild); fault != nil {
+			return fault
 		}
 	}
-	if err := checkRoom(dir, megabytes); err != nil {
-		return WriteFault(dir, err)
-	}
-	return CheckFolder(dir)
+	return WriteFault(dir, checkRoom(dir, megabytesToBuild))
 }
 
-// hasSourceError reports whether the compiler has rejected a line of Go, which it would do on any machine.
+func checkCache(cache string, megabytes int) error {
+	if cache == "" {
+		return &Fault{problem: "Go has no build cache", advice: "Set GOCACHE to a folder"}
+	}
+	if err := checkRoom(cache, megabytes); err != nil {
+		return folderFault("Go's build cache "+cache, "GOCACHE", err)
+	}
+	return nil
+}
+
+// hasSourceError reports whether the compiler has rejected a line of Go.
 func hasSourceError(output string) bool {
 	for _, match := range sourceError.FindAllStringSubmatch(output, -1) {
 		// A "fatal error" of the C compiler and an "internal compiler error" have a position even if the disk is full.
@@ -135,7 +145,7 @@ func hasSourceError(output string) bool {
 	return false
 }
 
-// buildCache returns the folder of Go's build cache, or "" if it is unknown.
+// buildCache returns the folder of Go's build cache, or "" if there is none.
 func buildCache() string {
 	if cache := setting("GOCACHE"); cache != "" {
 		return cache

@@ -64,6 +64,17 @@ func TestKilledCompilerIsAFault(t *testing.T) {
 	assert.ErrorContains(t, fault, "enough free memory")
 }
 
+func TestFullCacheIsAFaultEvenIfGoBlamesALine(t *testing.T) {
+	if !testkit.InOwnMounts(t) {
+		return
+	}
+	t.Setenv("GOCACHE", testkit.Mount(t, "size=4k"))
+
+	fault := CheckBuild(t.TempDir(), "main.go:24:2: package flag is not in std\n", exitError())
+
+	assert.ErrorContains(t, fault, "set GOCACHE to another folder")
+}
+
 func TestSmallFolderIsAFaultOnlyIfTheBuildHasFilledIt(t *testing.T) {
 	if !testkit.InOwnMounts(t) {
 		return
