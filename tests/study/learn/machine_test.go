@@ -35,6 +35,8 @@ func TestAFaultOfTheMachineIsNoVerdict(t *testing.T) {
 		assert.ErrorContains(t, err, "nothing was judged")
 	}
 
+	assert.ErrorIs(t, s.run(nil), errNoVerdict, "without a terminal, make learn fails")
+
 	require.NoError(t, os.Remove(s.tempDir))
 	s.showVerdict()
 	assert.NoError(t, s.judge.Fault(), "the next save gets a verdict")
