@@ -60,6 +60,18 @@ func (l *lastWords) result(job Job, exitError error) Result {
 	return r
 }
 
+// unwrittenPanic matches the panic of an empty function in the handout, and its place if the lab has added that.
+var unwrittenPanic = regexp.MustCompile(`panics?: (\w+ is not written yet: see part \d in README\.md)(\n +\S+ in \S+)?`)
+
+// Unwritten names the empty function that has ended the run, or returns "". The student has then broken no rule.
+func (r Result) Unwritten() string {
+	match := unwrittenPanic.FindStringSubmatch(r.Explanation)
+	if r.Rule != crashRule || match == nil {
+		return ""
+	}
+	return match[1] + match[2]
+}
+
 // foreseeCrash is the first replay. It returns nil unless the job's first run crashes.
 func foreseeCrash(job Job) *Result {
 	job.Count = 1

@@ -3,6 +3,7 @@ package lab
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"dbdb/tests/mutants/mutant"
@@ -17,7 +18,10 @@ func TestFreshHandoutCompilesAndFailsAsUnwritten(t *testing.T) {
 	output, err := h.run("test")
 
 	assert.Error(t, err)
-	assert.Contains(t, output, "newRaft is not written yet: see part 1 in README.md")
+	assert.Regexp(t, `^newRaft is not written yet: see part 1 in README.md\n +raft.go:\d+ in newRaft\n`, output)
+	assert.NotContains(t, output, "Broken rule")
+	assert.NotRegexp(t, `.{81}`, output, "each line fits 80 columns")
+	assert.Less(t, strings.Count(output, "\n"), 24, "the output fits 24 rows")
 	assert.Contains(t, output, "To repeat it: go test -run TestPart1Step1ThreeServersElectALeader\n")
 	assert.NotContains(t, output, "does not always fail")
 	assert.NoFileExists(t, filepath.Join(string(h), "format1.go"))

@@ -87,6 +87,10 @@ const pictureFile = "failure.html"
 
 // printFailure prints the cause last, where a student looks first.
 func printFailure(r Result) {
+	if unwritten := r.Unwritten(); unwritten != "" { // The events and the states would only distract.
+		fmt.Printf("%s\n\nTo repeat it: %s\n", unwritten, r.Command())
+		return
+	}
 	fmt.Printf("%s\nBroken rule: %s\n%s\n\n", r.Report, r.Rule, r.Explanation)
 	printWarnings()
 	if r.Picture != "" && os.WriteFile(pictureFile, []byte(r.Picture), 0o644) == nil {

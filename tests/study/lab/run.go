@@ -140,7 +140,9 @@ func runSteps(p Part, steps []Job) bool {
 		if r.HasPassed() {
 			passed++
 		} else if !*gradeFlag {
-			fmt.Printf("%v fails in the step %s, which is in steps_test.go.\n\n", p, job.Step)
+			if r.Unwritten() == "" {
+				fmt.Printf("%v fails in the step %s, which is in steps_test.go.\n\n", p, job.Step)
+			}
 			printFailure(withEvents(r))
 			return false
 		}

@@ -94,7 +94,8 @@ func TestUnwrittenPartsScoreNothingAndNameTheirCommand(t *testing.T) {
 
 	require.NoError(t, err)
 	assert.Equal(t, []float64{10, 15, 10, 15, 0, 0, 0, 0}, scores(r))
-	assert.Contains(t, r.Tests[5].Output, "Broken rule: A server must not crash")
+	assert.Contains(t, r.Tests[5].Output, "write is not written yet: see part 3 in README.md")
+	assert.NotContains(t, r.Tests[5].Output, "Broken rule")
 	assert.Contains(t, r.Tests[5].Output, "To repeat it: go test -part 3 -seed 1001\n")
 	assert.Contains(t, r.Tests[7].Output, "To repeat it: go test -part 4 -seed 1001 -joining=false\n")
 }

@@ -151,6 +151,8 @@ func (g *grading) run(ctx context.Context, binary string, job lab.Job) (passed [
 			switch {
 			case r.HasExited && ctx.Err() != nil:
 				return passed, fmt.Sprintf("\n%s\nTo repeat it: %s\n", tooLate, command)
+			case r.Unwritten() != "":
+				return passed, fmt.Sprintf("\n%s\nTo repeat it: %s\n", r.Unwritten(), command)
 			case !r.HasPassed():
 				return passed, fmt.Sprintf("\nBroken rule: %s\n%sTo repeat it: %s\n", r.Rule, shorten(r.Explanation), command)
 			}
