@@ -12,7 +12,7 @@ row target executions new result
 result=ok
 # go test -list would first build the tests of every package, and most have no fuzz target.
 targets=$(
-	go list -f '{{range .TestGoFiles}}{{printf "%s %s/%s\n" $.ImportPath $.Dir .}}{{end}}{{range .XTestGoFiles}}{{printf "%s %s/%s\n" $.ImportPath $.Dir .}}{{end}}' "$@" |
+	go list -buildvcs=false -f '{{range .TestGoFiles}}{{printf "%s %s/%s\n" $.ImportPath $.Dir .}}{{end}}{{range .XTestGoFiles}}{{printf "%s %s/%s\n" $.ImportPath $.Dir .}}{{end}}' "$@" |
 		while read -r package file; do
 			sed -n "s|^func \(Fuzz[A-Za-z0-9_]*\)(.*|$package:\1|p" "$file"
 		done

@@ -45,7 +45,7 @@ func Shipped(text string) string { return disabled.ReplaceAllString(text, "${1}$
 // If HEAD lacks the core, as when a download is staged but not committed, the staged files count as the shipped code.
 func EditedFiles() (files []string) {
 	revision, selection := "HEAD", "HEAD"
-	if err := exec.Command("git", "cat-file", "-e", "HEAD:./raft").Run(); err != nil {
+	if !isCoreCommitted() {
 		revision = ""                 // Without a revision, git reads its index.
 		selection = "--diff-filter=a" // After git add -N, the index has a file's name but no text to compare.
 	}
@@ -60,6 +60,16 @@ func EditedFiles() (files []string) {
 		}
 	}
 	return files
+}
+
+func isCoreCommitted() bool { return exec.Command("git", "cat-file", "-e", "HEAD:./raft").Run() == nil }
+
+// DiffCommand returns the command that shows the edits in files that EditedFiles has returned.
+func DiffCommand(files []string) string {
+	if isCoreCommitted() {
+		return "git diff HEAD -- " + strings.Join(files, " ")
+	}
+	return "git diff -- " + strings.Join(files, " ")
 }
 
 // filesWithExercises returns the files that have a disabled method.

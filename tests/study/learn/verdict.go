@@ -66,11 +66,11 @@ func (s *session) showFault(fault error, retry string) {
 
 // editsNotice accompanies a failure, for which a student's function may not be to blame. It is empty if the core is unedited.
 func editsNotice() string {
-	files := strings.Join(mutant.EditedFiles(), " ")
-	if files == "" {
+	files := mutant.EditedFiles()
+	if len(files) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("The shipped code is edited too, which may be the cause: git diff HEAD -- %s\n", files)
+	return "The shipped code is edited too, which may be the cause: " + mutant.DiffCommand(files) + "\n"
 }
 
 // judgeCurrent returns a counterexample to the current exercise, or nil if its function is correct or empty.
