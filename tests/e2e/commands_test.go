@@ -55,6 +55,24 @@ func TestCtrlCEndsAScriptThatWaitsForALock(t *testing.T) {
 	}
 }
 
+// Without a terminal, SIGINT is not a Ctrl-C, so dbdb lock must exit with its documented code and not die of the signal.
+func TestWaitingLockWithoutATerminalReportsSIGINTAs130(t *testing.T) {
+	t.Parallel()
+	s := startSingleNode(t)
+	s.set("job", "held")
+	var out testkit.Buffer
+	lock := s.script("exec dbdb lock job true")
+	lock.Stderr = &out
+	lock.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // A new session has no terminal.
+	require.NoError(t, lock.Start())
+	testkit.Eventually(t, "the lock waits", func() bool { return strings.Contains(out.String(), "waiting") })
+
+	require.NoError(t, lock.Process.Signal(syscall.SIGINT))
+	err := lock.Wait()
+
+	assert.EqualError(t, err, "exit status 130")
+}
+
 func TestLockAsPID1ReportsSIGINTAs130(t *testing.T) {
 	const asPID1 = "unshare --map-root-user --pid --fork --mount-proc "
 	if exec.Command("sh", "-c", asPID1+"true").Run() != nil {
