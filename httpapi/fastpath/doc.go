@@ -1,6 +1,7 @@
-// Package fastpath serves simple HTTP requests with a third less CPU than net/http. For every request,
+// Package fastpath serves simple HTTP requests with less CPU than net/http. For every request,
 // net/http starts a goroutine, sets four deadlines, and allocates a Request, a header map and a
-// context. The fast path avoids most of that work. It is only an optimization.
+// context. The fast path avoids most of that work. It is only an optimization. BenchmarkServe in
+// package httpapi compares the two paths.
 //
 // A request is simple if it is a GET or a POST of at most 8 KiB that has arrived completely, has no
 // escapes in its path, and has only headers that this package knows (see parse). Every connection
