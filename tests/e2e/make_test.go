@@ -47,14 +47,15 @@ func TestCtrlCIsAnErrorOnlyIfItInterruptsAResult(t *testing.T) {
 	if signal.Ignored(os.Interrupt) {
 		t.Skip("a background job ignores Ctrl-C")
 	}
-	// Like go run, the stub exits with 1 after Ctrl-C.
-	const interruptedGo = "trap 'exit 1' INT; kill -INT 0"
+	// Like go run, the stub exits with 1 after Ctrl-C. It pauses, because GNU Make 4.3 loses a child that ends while
+	// make begins to handle the signal.
+	const interruptedGo = "trap 'sleep 0.5; exit 1' INT; sleep 0.1; kill -INT 0"
 	for args, isError := range map[string]bool{
 		"playground": false, "learn": false, "learn CHECK=1": true, "learn GRADE=1": true, "learn RESTORE=1": true, "site": true,
 	} {
 		out, _ := makeWithStub(t, interruptedGo, strings.Fields(args)...).CombinedOutput() // make dies of the signal.
 
-		assert.Equal(t, isError, strings.Contains(string(out), "Error 1"), "make %s: %s", args, out)
+		assert.Equal(t, isError, strings.Contains(string(out), "***"), "make %s: %s", args, out)
 	}
 }
 
@@ -66,7 +67,7 @@ func TestFailureOfThePlaygroundOrTheCourseFailsMake(t *testing.T) {
 
 // Only the course can enable the shipped function again.
 func TestMakeCallsTheCourseAfterExercisesWereDeleted(t *testing.T) {
-	for _, target := range []string{"build", "playground", "test"} {
+	for _, target := range []string{"build", "playground", "quick", "test"} {
 		cmd := makeWithStub(t, `echo "$@" >>calls`, target)
 		require.NoError(t, os.Mkdir(filepath.Join(cmd.Dir, "raft"), 0o700))
 		testkit.WriteFile(t, filepath.Join(cmd.Dir, "raft/rules.go"), "func (r *Raft) _() { // vote is in exercises.go\r\n")

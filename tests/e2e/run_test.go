@@ -150,8 +150,9 @@ func TestShortLogOfMakeRun(t *testing.T) {
 	}
 }
 
-func TestMakeRunShowsOnlyErrorsWhileItStops(t *testing.T) {
-	const lastWords = `for level in INFO WARN ERROR; do echo "time=1T2Z level=$level msg=\"last words\" node=$4"; done`
+func TestMakeRunShowsOnlyRealProblemsWhileItStops(t *testing.T) {
+	const lastWords = `printf "time=1T2Z level=%s msg=\"%s\" node=$4\n" ` +
+		`INFO "noise" WARN "node1 is unreachable: noise" WARN "snapshot not written" ERROR "cannot write the log"`
 	cmd := runScript(t, `"$@"; read`) // This shell keeps the terminal open.
 	node := strings.Replace(fakeNode, `echo "$4 stops"`, lastWords, 1)
 	require.NoError(t, os.WriteFile(filepath.Join(cmd.Dir, "node"), []byte(node), 0o700))
@@ -164,6 +165,7 @@ func TestMakeRunShowsOnlyErrorsWhileItStops(t *testing.T) {
 
 	const ending = "The nodes have stopped. Their data is in ./data, and make clean-data deletes it.\r\n"
 	testkit.Eventually(t, "the script's last line appears", func() bool { return strings.HasSuffix(screen.String(), ending) })
-	assert.Equal(t, 3, strings.Count(screen.String(), "last words"), screen.String())
-	assert.Equal(t, 3, strings.Count(screen.String(), "ERROR last words"), screen.String())
+	assert.NotContains(t, screen.String(), "noise")
+	assert.Equal(t, 3, strings.Count(screen.String(), "WARN snapshot not written"), screen.String())
+	assert.Equal(t, 3, strings.Count(screen.String(), "ERROR cannot write the log"), screen.String())
 }

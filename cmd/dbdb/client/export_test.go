@@ -72,6 +72,7 @@ func TestExportReplacesAFileOnlyWithACompleteBackup(t *testing.T) {
 		n.ok("set", "x", "1")
 		line := `{"key":"x","value":"1","index":4}` + "\n"
 		require.NoError(t, os.WriteFile("old.jsonl", []byte("old"), 0o640))
+		require.NoError(t, os.Chmod("old.jsonl", 0o640)) // The umask may have reduced the mode.
 		require.NoError(t, os.Symlink("old.jsonl", "all.jsonl"))
 
 		steps := []struct {

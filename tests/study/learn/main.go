@@ -89,7 +89,8 @@ func run(o options) error {
 	if isGrading {
 		grader := grade.Grader{Judge: judge.New(ctx, tempDir), Book: book}
 		err := printGrades(ctx, grader, o, selected)
-		if err != nil && !gotool.IsFault(err) && len(mutant.StudentFiles(".")) > 0 { // Without such files, the edits are what was judged.
+		hasFailed := err != nil && !gotool.IsFault(err)
+		if hasFailed && len(mutant.StudentFiles(".")) > 0 { // Without such files, the edits are what was judged.
 			fmt.Fprint(os.Stderr, editsNotice())
 		}
 		return err

@@ -50,6 +50,9 @@ func runPlayground(args []string) error {
 	}
 	defer os.RemoveAll(dir)
 	server, err := buildPlayground(ctx, dir, false)
+	if ctx.Err() != nil {
+		return nil // After Ctrl-C, go run still fails, so a site that was not built is no success.
+	}
 	if err != nil {
 		return err
 	}

@@ -46,7 +46,8 @@ func (s *session) printf(format string, args ...any) { fmt.Fprintf(s.out, format
 func (s *session) start(selected []*course.Exercise) error {
 	s.printf("You implement Raft in %d exercises. In the output, 3@2 is the log entry with index 3 and term 2.\n",
 		len(raftCourse.MainPath()))
-	s.print("The course changes shipped files as you go. make learn RESTORE=1 undoes that.\n")
+	// The notice comes last, so that the chapter's text cannot scroll it away.
+	defer s.print("The course changes shipped files as you go. make learn RESTORE=1 undoes that.\n")
 	first := s.firstExercise(selected)
 	if s.book.SyntaxError() != nil { // Such a file must not be edited. The verdict shows the error.
 		s.current = first

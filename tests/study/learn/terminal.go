@@ -91,19 +91,26 @@ func readKeys(terminal *os.File, keys chan<- byte) {
 func joinWords(keys <-chan byte, words chan<- string) {
 	defer close(words)
 	for first := range keys {
-		word := []byte{first}
-		for isTyping := first != keyEnter; isTyping; {
-			select {
-			case key, isOpen := <-keys:
-				isTyping = isOpen && key != keyEnter
-				if isTyping {
-					word = append(word, key)
-				}
-			case <-time.After(wordGap):
-				isTyping = false
+		words <- readWord(first, keys)
+	}
+}
+
+// readWord adds keys to the first key, until Enter or a pause.
+func readWord(first byte, keys <-chan byte) string {
+	word := []byte{first}
+	if first == keyEnter {
+		return string(word)
+	}
+	for {
+		select {
+		case key, isOpen := <-keys:
+			if !isOpen || key == keyEnter {
+				return string(word)
 			}
+			word = append(word, key)
+		case <-time.After(wordGap):
+			return string(word)
 		}
-		words <- string(word)
 	}
 }
 
