@@ -35,6 +35,12 @@ func requireStableLeader(t *testing.T, w *world) {
 	w.clients.checkHistory()
 }
 
+// In this seed, a voter is cut off from the target of the final transfer, and another voter's disk is slow. The old
+// leader wins the next election with the pre-votes of the first voter and the target, which Raft allows.
+func TestRivalMayOvertakeASlowTransfer(t *testing.T) {
+	assert.Nil(t, Run(Options{Seed: 900386}).Failure)
+}
+
 // recoveredWorld returns a world of three servers that has passed the liveness checks, and its leader.
 func recoveredWorld(t *testing.T) (w *world, leader *node) {
 	t.Helper()

@@ -99,8 +99,8 @@ func (w *world) callsSoFar() []int {
 }
 
 // checkTransfer checks that a leadership transfer in a healthy cluster takes at most one election
-// timeout (thesis §3.10). Slow hardware may add three rounds. A slow cluster with a bare quorum only
-// has to elect some leader.
+// timeout (thesis §3.10). Slow hardware may add three rounds. In two cases, a slow cluster with faulty
+// servers only has to elect some leader.
 //
 // All servers have recently heard from the leader, so they vote only because the RequestVote is marked
 // as part of a leadership transfer.
@@ -117,6 +117,9 @@ func (w *world) checkTransfer() {
 	// the target for its quorum steps down. Any server may then win the election.
 	needsTarget := len(members) == leader.view.Configuration.Voters()/2+1
 	mayStepDown := w.survivors != nil && needsTarget && p.syncTime+p.roundTrip >= second
+	// If the target's votes take longer than an election timeout, a rival may begin a pre-vote. The target grants
+	// it, while its voters refuse. So the rival can win only with a voter that has not heard the target.
+	mayBeOvertaken := p.syncTime+p.roundTrip >= p.electionTimeout() && w.hasVoterForRivalOf(target, leader.view.Configuration)
 	// If two rounds outlast the leader's wait for the transfer, the leader may give up on the target.
 	// The target must take over all the same.
 	mayGiveUp := 2*round >= transferElectionTimeouts*p.electionTimeout()
@@ -131,7 +134,7 @@ func (w *world) checkTransfer() {
 		}
 	})
 
-	if mayStepDown {
+	if mayStepDown || mayBeOvertaken {
 		term := leader.view.Term
 		w.waitUntil(w.now+w.recoveryTime(), "after a leadership transfer, "+notConverged, func() bool {
 			return w.converged() && w.establishedLeader().view.Term > term && leader.process.operatorRequests == 0
@@ -143,4 +146,21 @@ func (w *world) checkTransfer() {
 		return w.establishedLeader() == target && leader.process.operatorRequests == 0
 	})
 	w.waitUntil(w.now+second+2*round, "not every server applies the new leader's first entry", w.converged)
+}
+
+// hasVoterForRivalOf reports whether a running voter cannot hear the candidate, but is connected in both directions to
+// another server that must recover.
+func (w *world) hasVoterForRivalOf(candidate *node, conf raft.Configuration) bool {
+	cut := w.network.cut
+	for _, voter := range w.nodes {
+		if !voter.up || !conf.IsVoter(voter.id) || !cut[candidate.place][voter.place] {
+			continue
+		}
+		for _, rival := range w.mustRecover() {
+			if !cut[rival.place][voter.place] && !cut[voter.place][rival.place] {
+				return true
+			}
+		}
+	}
+	return false
 }
