@@ -48,6 +48,19 @@ func TestCampaignGoesOnUntilAWrongResultAndShowsTheGravest(t *testing.T) {
 	assert.True(t, c.isOver())
 }
 
+func TestProgressNamesTheMinimumOnlyUntilItIsReached(t *testing.T) {
+	var progress strings.Builder
+	c := longCampaign(options{})
+	c.minSeeds, c.progress = 2, &progress
+
+	for seed := range uint64(3) {
+		c.add(passedSeed(seed))
+		c.printProgress()
+	}
+
+	assert.Regexp(t, `^virtual: 1 of at least 2 seeds in .*\nvirtual: 2 seeds in .*\nvirtual: 3 seeds in `, progress.String())
+}
+
 func TestRetriesAreBlamedOnlyIfSomeSeedAppliedAWriteTwice(t *testing.T) {
 	lostWrite := failedSeed(1, verdict.WrongResult, history.ExactlyOnce)
 	repeatedWrite := failedSeed(2, verdict.WrongResult, history.ExactlyOnce)

@@ -7,15 +7,18 @@ import (
 )
 
 // Text returns an example of each kind of finding, a table of the tallies, and the verdict.
-func Text(tallies ...Tally) string {
-	return examples(tallies) + table(tallies) + "\n" + Headline(tallies...) + "\n" + coverage(tallies)
+func Text(tallies ...Tally) string { return TextWith(Headline(tallies...), tallies...) }
+
+// TextWith is Text for a caller that has a headline of its own.
+func TextWith(headline string, tallies ...Tally) string {
+	return examples(tallies) + table(tallies) + "\n" + headline + "\n" + coverage(tallies)
 }
 
 // Headline names the gravest kind that was found. It never says "safe", which no test can show.
 func Headline(tallies ...Tally) string {
 	gravest := Gravest(tallies...)
 	if gravest == nil {
-		return "Verdict: no check has failed."
+		return "Verdict: passed."
 	}
 	return gravest.Kind.headline()
 }
@@ -68,11 +71,14 @@ func table(tallies []Tally) string {
 	return text.String()
 }
 
-// coverage says how much the absence of a wrong result is worth. It gives no total of the complete runs, because a
-// transcript and a seed of whole nodes prove very different amounts.
+// coverage says how much the absence of a wrong result is worth, beside a milder finding. It gives no total of the
+// complete runs, because a transcript and a seed of whole nodes prove very different amounts.
 // A run without progress is cut short. Its results until then are still checked, unless a deadlock or a hang has ended
 // its process.
 func coverage(tallies []Tally) string {
+	if Gravest(tallies...) == nil {
+		return ""
+	}
 	var stalled int
 	var hasCompleteRun bool
 	var stops string

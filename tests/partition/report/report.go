@@ -41,17 +41,18 @@ func (r Report) Failed() bool {
 }
 
 // Headline is the verdict in one line. It names the gravest kind of finding, if there is one.
-func (r Report) Headline() string { return verdict.Headline(r.tallies()...) }
+func (r Report) Headline() string {
+	if r.Failed() && verdict.Gravest(r.tallies()...) == nil {
+		return "Verdict: incomplete. No check has failed, but the run has not done all that it should."
+	}
+	return verdict.Headline(r.tallies()...)
+}
 
 // Verdict says what all stages have checked and found.
 func (r Report) Verdict() string {
-	text := verdict.Text(r.tallies()...) + r.Scope()
-	gravest := verdict.Gravest(r.tallies()...)
-	switch {
-	case gravest != nil:
+	text := verdict.TextWith(r.Headline(), r.tallies()...) + r.Scope()
+	if gravest := verdict.Gravest(r.tallies()...); gravest != nil {
 		text += electionHint(gravest.Kind, sim.DefaultElectionTicks())
-	case r.Failed():
-		text += "The run fails all the same, because it has not exercised all that it should: see above.\n"
 	}
 	return text
 }

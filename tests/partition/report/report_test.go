@@ -172,6 +172,18 @@ func TestSummaryHasTheEvidenceOfTheGravestStage(t *testing.T) {
 	assert.NotContains(t, suiteIsGravest, "the core's evidence")
 }
 
+func TestPassIsFollowedOnlyByWhatItCovered(t *testing.T) {
+	r := reportOf(history.Result{Backend: history.VirtualBackend, Partial: true})
+
+	assert.True(t, strings.HasSuffix(summaryOf(r), "\nVerdict: passed.\n"+r.Scope()), summaryOf(r))
+}
+
+func TestRunThatLeftAGuaranteeUnexercisedHasNotPassed(t *testing.T) {
+	for _, text := range bothForms(t, history.Result{Backend: history.VirtualBackend}) {
+		assert.Contains(t, text, "Verdict: incomplete.")
+	}
+}
+
 func TestScopeCountsSeedsOfWholeNodes(t *testing.T) {
 	campaign := history.Result{
 		Campaign: verdict.Tally{Runs: 7},
