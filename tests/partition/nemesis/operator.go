@@ -55,11 +55,13 @@ func (n *Nemesis) transferLeadership(via, successor int) {
 	n.operator.Send(http.MethodPost, "/v1/leader/transfer?to="+history.NodeName(successor), "")
 }
 
-// sendInBackground sends an operator's request to a node, and does not wait for the response.
-func (n *Nemesis) sendInBackground(node int, method, path string) {
+// sendInBackground sends an operator's request to a node. The caller need not wait for the response.
+func (n *Nemesis) sendInBackground(node int, method, path string) <-chan run.Response {
 	n.note(node, "the operator sends "+method+" "+path)
 	operator := n.NewHTTPClient(noGuarantee, "operator", node, operatorTimeout)
-	n.backgroundRequests.Go(func() { operator.Send(method, path, "") })
+	response := make(chan run.Response, 1)
+	n.backgroundRequests.Go(func() { response <- operator.Send(method, path, "") })
+	return response
 }
 
 // newGoClient returns a Go client that tries the given node first. The client has none of the handicaps that a world may

@@ -85,20 +85,27 @@ func (s storm) hangDisk(order []int) {
 	}
 }
 
-// failDisk fails one of the victim's next disk operations. The victim may or may not exit because of that, so failDisk
-// then kills it, which leaves it in a known state.
+// failDisk usually fails a disk operation. The victim may or may not exit because of that, so failDisk then kills it,
+// which leaves it in a known state.
 func (s storm) failDisk(order []int) {
 	victim := order[0]
-	if !s.isWorking(victim) {
-		return
+	if s.isWorking(victim) {
+		s.injectDiskError(victim)
+		s.set(victim, nodeState{down: true})
 	}
-	op := cluster.OneOf(s.rand, simdisk.OpWrite, simdisk.OpAllocate, simdisk.OpSync)
-	s.set(victim, runningButUnreliable)
-	successesFirst := s.rand.IntN(3) // Up to two such operations still succeed.
-	s.Virtual.Nodes[victim].Disk.FailLater(op, successesFirst, cluster.ErrInjected)
-	s.note(victim, "the disk will fail an operation: "+op.String())
-	s.Sleep(200 * time.Millisecond) // The victim probably meets the failure meanwhile.
-	s.set(victim, nodeState{down: true})
+}
+
+// injectDiskError gives one of a node's next disk operations an error, and reports whether the node has soon met that
+// error. The caller must then kill the node, which also removes an error that is still waiting.
+func (n *Nemesis) injectDiskError(node int) (hasFailed bool) {
+	disk := n.Virtual.Nodes[node].Disk
+	op := cluster.OneOf(n.rand, simdisk.OpWrite, simdisk.OpAllocate, simdisk.OpSync)
+	n.set(node, runningButUnreliable)
+	successesFirst := n.rand.IntN(3) // Up to two such operations still succeed.
+	disk.FailLater(op, successesFirst, cluster.ErrInjected)
+	n.note(node, "the disk is set to fail an operation: "+op.String())
+	n.Sleep(200 * time.Millisecond)
+	return !disk.IsArmed(op)
 }
 
 func (s storm) stop(order []int) {
