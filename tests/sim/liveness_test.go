@@ -41,6 +41,12 @@ func TestRivalMayOvertakeASlowTransfer(t *testing.T) {
 	assert.Nil(t, Run(Options{Seed: 900386}).Failure)
 }
 
+// In this seed, only the target of the final transfer reaches a faulty voter. The target wins term 33, and then learns
+// that the voter is in term 35.
+func TestLaterTermMayDeposeTheTargetOfATransfer(t *testing.T) {
+	assert.Nil(t, Run(Options{Seed: 4109546}).Failure)
+}
+
 // recoveredWorld returns a world of three servers that has passed the liveness checks, and its leader.
 func recoveredWorld(t *testing.T) (w *world, leader *node) {
 	t.Helper()

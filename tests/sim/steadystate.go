@@ -99,7 +99,7 @@ func (w *world) callsSoFar() []int {
 }
 
 // checkTransfer checks that a leadership transfer in a healthy cluster takes at most one election
-// timeout (thesis §3.10). Slow hardware may add three rounds. In two cases, a slow cluster with faulty
+// timeout (thesis §3.10). Slow hardware may add three rounds. In three cases, a cluster with faulty
 // servers only has to elect some leader.
 //
 // All servers have recently heard from the leader, so they vote only because the RequestVote is marked
@@ -120,6 +120,12 @@ func (w *world) checkTransfer() {
 	// If the target's votes take longer than an election timeout, a rival may begin a pre-vote. The target grants
 	// it, while its voters refuse. So the rival can win only with a voter that has not heard the target.
 	mayBeOvertaken := p.syncTime+p.roundTrip >= p.electionTimeout() && w.hasVoterForRivalOf(target, leader.view.Configuration)
+	// A faulty member that the leader does not reach may have kept a later term from the time of the faults.
+	// If the target reaches that member, its reply deposes the target (All Servers 2).
+	deposesTarget := func(n *node) bool {
+		_, isMember := leader.view.Configuration.Member(n.id)
+		return isMember && n.up && n.view.Term > leader.view.Term+1 && w.areConnected(n, target)
+	}
 	// If two rounds outlast the leader's wait for the transfer, the leader may give up on the target.
 	// The target must take over all the same.
 	mayGiveUp := 2*round >= transferElectionTimeouts*p.electionTimeout()
@@ -134,7 +140,7 @@ func (w *world) checkTransfer() {
 		}
 	})
 
-	if mayStepDown || mayBeOvertaken {
+	if mayStepDown || mayBeOvertaken || slices.ContainsFunc(w.nodes, deposesTarget) {
 		term := leader.view.Term
 		w.waitUntil(w.now+w.recoveryTime(), "after a leadership transfer, "+notConverged, func() bool {
 			return w.converged() && w.establishedLeader().view.Term > term && leader.process.operatorRequests == 0
@@ -151,16 +157,20 @@ func (w *world) checkTransfer() {
 // hasVoterForRivalOf reports whether a running voter cannot hear the candidate, but is connected in both directions to
 // another server that must recover.
 func (w *world) hasVoterForRivalOf(candidate *node, conf raft.Configuration) bool {
-	cut := w.network.cut
 	for _, voter := range w.nodes {
-		if !voter.up || !conf.IsVoter(voter.id) || !cut[candidate.place][voter.place] {
+		if !voter.up || !conf.IsVoter(voter.id) || !w.network.cut[candidate.place][voter.place] {
 			continue
 		}
 		for _, rival := range w.mustRecover() {
-			if !cut[rival.place][voter.place] && !cut[voter.place][rival.place] {
+			if w.areConnected(rival, voter) {
 				return true
 			}
 		}
 	}
 	return false
+}
+
+// areConnected reports whether the links between two servers are intact in both directions.
+func (w *world) areConnected(a, b *node) bool {
+	return !w.network.cut[a.place][b.place] && !w.network.cut[b.place][a.place]
 }
