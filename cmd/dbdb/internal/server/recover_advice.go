@@ -37,8 +37,9 @@ its data. Writes that never reached the survivor that you recover are lost.
 8. Let the clients return. Delete the old data only once you miss nothing.
 
 Starting again from another survivor loses every write since the first recovery.
-So first run dbdb export, from which you can import those keys later. Then stop
-all nodes, set their data aside, put back that survivor's data, and go to step 3.
+So first run dbdb export. Then stop all nodes, set their data aside, put back that
+survivor's data, and go to step 3. Afterwards, import only the keys that you need,
+because an import overwrites the survivor's values.
 
 Two clusters: their logs cannot be compared. Find out which cluster has your keys,
 and how the other began. dbdb list --http <address> asks a cluster that serves.
