@@ -99,5 +99,7 @@ func (c *Client) fetchView(ctx context.Context, node string) membership {
 	if e, failed := errors.AsType[*Error](err); failed {
 		return membership{Cluster: e.cluster}
 	}
-	return parseMembership(resp)
+	view := parseMembership(resp)
+	c.lineage.record(view)
+	return view
 }

@@ -222,7 +222,7 @@ func TestClientDoesNotFollowAStrangerThatABalancerChoosesManyTimesInARow(t *test
 
 		set(t, c, "x", "own")
 
-		misled.Store(30) // A probe of the address makes up to 50 requests, so it still finds the client's cluster.
+		misled.Store(30) // A probe of the address makes up to 75 requests, so it still finds the client's cluster.
 
 		assertValue(t, c, "x", "own")
 	})

@@ -24,10 +24,11 @@ const (
 
 // probeResult is what one node reported to a probe.
 type probeResult struct {
-	node    string
-	cluster string // "" if the node did not respond
-	isReady bool
-	members []string // the IDs of the cluster's members
+	node        string
+	cluster     string // "" if the node did not respond
+	isReady     bool
+	members     []string // the IDs of the cluster's members
+	commitIndex uint64   // 0 if it is unknown
 }
 
 // reconsiderCluster probes the endpoints in the background, unless a probe is running or has just ended.
@@ -38,14 +39,17 @@ func (c *Client) reconsiderCluster() {
 	go func() {
 		defer c.isProbing.Store(false)
 		own := c.identity.current()
-		chosen := chooseCluster(own, c.probeEndpoints(own), len(c.endpoints.configured))
-		c.identity.replace(own, chosen)
+		results := c.probeEndpoints(own)
+		chosen := chooseCluster(own, results, len(c.endpoints.configured))
+		if chosen != own && !c.wouldUndoRecovery(own, chosen, results) {
+			c.identity.replace(own, chosen)
+		}
 		sleep(c.lifetime, probePause)
 	}()
 }
 
-// chooseCluster returns the cluster that the client should use, by the rules that Config.Endpoints documents. own is
-// the current cluster, and endpoints is the number of configured addresses.
+// chooseCluster returns the cluster that the client should use, by the three conditions that Config.Endpoints lists.
+// own is the current cluster, and endpoints is the number of configured addresses.
 func chooseCluster(own string, results []probeResult, endpoints int) string {
 	var ownNodes []probeResult
 	for _, r := range results {
@@ -126,7 +130,7 @@ func (c *Client) probeAddress(node, own string) (results []probeResult) {
 	return results
 }
 
-// probeNode opens a connection, and asks its node for its cluster, members and readiness.
+// probeNode opens a connection, and asks its node for its cluster, members, readiness and commit index.
 func (c *Client) probeNode(node string) probeResult {
 	r := probeResult{node: node}
 	a := c.newAttempt(c.lifetime, &call{}, node)
@@ -136,6 +140,7 @@ func (c *Client) probeNode(node string) probeResult {
 	}
 	defer func() { a.conn.Close() }()
 	view := parseMembership(c.probePath(a, membersPath))
+	c.lineage.record(view)
 	for _, m := range view.Members {
 		r.members = append(r.members, m.ID)
 	}
@@ -147,6 +152,13 @@ func (c *Client) probeNode(node string) probeResult {
 	// An HTTP proxy may have sent the readiness request to another node. An old node's response names no cluster.
 	isSameCluster := cmp.Or(clusterOf(readiness), r.cluster) == r.cluster
 	r.isReady = r.cluster != "" && isSameCluster && readiness.Status == http.StatusOK
+	if !r.isReady {
+		return r
+	}
+	status := parseStatus(c.probePath(a, statusPath))
+	if status.Cluster == r.cluster {
+		r.commitIndex = status.CommitIndex
+	}
 	return r
 }
 
