@@ -279,6 +279,12 @@ func (me Identity) isRivalOf(h hello) bool {
 	return h.cluster != me.Cluster && h.to.Name() == me.Self.Name() && h.to != me.Self
 }
 
+// isFromFormerLeader reports whether a hello comes from the leader of another cluster, and is
+// addressed to this server's exact NodeID. See Server.OnFormerLeader.
+func (me Identity) isFromFormerLeader(h hello) bool {
+	return h.isLeader && h.cluster != me.Cluster && h.to == me.Self
+}
+
 // abbreviate shortens two different IDs for a log line, unless they would then look the same.
 func abbreviate(a, b string) (string, string) {
 	const keep = 4

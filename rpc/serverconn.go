@@ -96,20 +96,22 @@ func (c *serverConn) serve() {
 }
 
 // handshake runs the server's half of the handshake under a deadline, and calls the hooks for
-// rivals and addresses.
+// other clusters and for addresses.
 func (c *serverConn) handshake(in *bufio.Reader) (hello, error) {
 	// Setting a deadline fails only on a closed connection, and then the handshake fails too.
 	_ = c.conn.SetDeadline(time.Now().Add(handshakeTimeout))
 	h, version, err := serverHandshake(c.conn, in, c.server.me, clusterVersion(c.server.ClusterVersion))
 	c.version = version
-	// Report a rival before checking err. A rival is in another cluster, so its handshake always
-	// fails.
+	// Report a caller from another cluster before checking err, because its handshake always fails.
 	isRival := c.server.me.isRivalOf(h)
 	if isRival && h.isLeader && c.server.OnRival != nil {
 		c.server.OnRival(h.cluster, h.from)
 	}
 	if isRival && c.server.OnAnyRival != nil {
 		c.server.OnAnyRival(h.cluster, h.from)
+	}
+	if c.server.me.isFromFormerLeader(h) && c.server.OnFormerLeader != nil {
+		c.server.OnFormerLeader(h.cluster, h.from)
 	}
 	if err != nil {
 		return hello{}, err

@@ -9,5 +9,5 @@ const RecoveryAdvice = `If a majority of the voters are lost for good, delete no
 
 // twoClustersAdvice is for nodes that should form one cluster, but belong to two. Neither side can know which
 // cluster has the data that the operator wants.
-const twoClustersAdvice = "The newer cluster may be a restore or a recovery, which has the current data, " +
-	`or an accident, which lacks it. Delete nothing, and follow "dbdb help recover"`
+const twoClustersAdvice = "The newer cluster may be a restore, a recovery or an accident, and either cluster may have writes that the other lacks. " +
+	`Delete nothing, and follow "dbdb help recover"`
