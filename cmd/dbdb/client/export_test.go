@@ -225,10 +225,16 @@ func TestStaleExportNeedsAnAppliedLog(t *testing.T) {
 		c.Nodes[1].Stop()
 		c.Nodes[0].Stop()
 		c.Nodes[0].Start()
+		backup := testkit.TempFile(t, "all.jsonl", "")
 
-		stderr := n.exits(exitFailure, "export", "--stale")
+		toOutput := n.exits(exitFailure, "export", "--stale")
+		toNewFile := n.exits(exitFailure, "export", "--stale", "--to", backup+".new")
+		toBackup := n.exits(exitFailure, "export", "--stale", "--to", backup)
 
-		assert.Contains(t, stderr, "cannot apply its log")
+		assert.Regexp(t, "cannot apply its log .* --force exports the node's last snapshot", toOutput)
+		assert.Equal(t, toOutput, toNewFile)
+		assert.Regexp(t, "cannot apply its log .* only to a new file", toBackup)
+		assert.NotContains(t, toBackup, "--force", "that flag would also replace a newer backup")
 	})
 }
 
