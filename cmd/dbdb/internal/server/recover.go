@@ -47,11 +47,16 @@ type recovery struct {
 // Recover makes a stopped survivor the only voter of a new cluster. Raft cannot do that, because
 // the lost majority may have committed writes that the survivor never received.
 func Recover(cfg RecoverConfig) error {
-	if _, err := os.Stat(filepath.Join(cfg.DataDir, "identity.json")); errors.Is(err, fs.ErrNotExist) {
+	identity, err := os.Stat(filepath.Join(cfg.DataDir, "identity.json"))
+	if errors.Is(err, fs.ErrNotExist) {
 		return errorf(ErrData, "%s cannot be recovered: there is no identity.json, so it is corrupt or not a data directory", cfg.DataDir)
 	}
+	var fsys wal.FS = wal.OS{}
+	if err == nil && os.Geteuid() == 0 { // Opening the directory explains any other error.
+		fsys = newOwnerFS(identity, cfg.Out)
+	}
 	r := recovery{RecoverConfig: cfg}
-	if err := r.read(wal.OS{}, cfg.NodeID); err != nil {
+	if err := r.read(fsys, cfg.NodeID); err != nil {
 		return err
 	}
 	if len(r.before.Members) == 1 && !r.removed && !r.forming {
@@ -70,7 +75,7 @@ func Recover(cfg RecoverConfig) error {
 	if !r.Confirmed {
 		return ErrNotConfirmed
 	}
-	return r.rewrite(wal.OS{})
+	return r.rewrite(fsys)
 }
 
 // read loads the directory read-only, so that an older release can still open it after a dry run.

@@ -1,0 +1,65 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"syscall"
+
+	"dbdb/raft/wal"
+)
+
+// ownerFS is the file system of a recovery that runs as root. It gives each new file to the owner of the old files,
+// because the node runs as that user, and only a file's owner may read it. The owner changes before a file has any
+// content, so that an interrupted recovery leaves no unreadable data either.
+type ownerFS struct {
+	wal.OS
+	uid, gid int
+	out      io.Writer
+}
+
+func newOwnerFS(old fs.FileInfo, out io.Writer) ownerFS {
+	ids := old.Sys().(*syscall.Stat_t)
+	return ownerFS{uid: int(ids.Uid), gid: int(ids.Gid), out: out}
+}
+
+func (o ownerFS) Create(name string) (wal.File, error) {
+	f, err := o.OS.Create(name)
+	if err == nil {
+		o.giveAway(name)
+	}
+	return f, err
+}
+
+func (o ownerFS) MkdirAll(dir string) error {
+	isNew := isMissing(dir)
+	err := o.OS.MkdirAll(dir)
+	if err == nil && isNew {
+		o.giveAway(dir)
+	}
+	return err
+}
+
+// Lock creates the lock file if a copy of the directory has left it out.
+func (o ownerFS) Lock(name string) (io.Closer, error) {
+	isNew := isMissing(name)
+	lock, err := o.OS.Lock(name)
+	if err == nil && isNew {
+		o.giveAway(name)
+	}
+	return lock, err
+}
+
+// giveAway only warns of a failure, because a container or a network share may deny root a change of owner.
+func (o ownerFS) giveAway(name string) {
+	if err := os.Lchown(name, o.uid, o.gid); err != nil {
+		fmt.Fprintf(o.out, "Warning: %v. Before you start the node, make sure that user %d owns all its files.\n", err, o.uid)
+	}
+}
+
+func isMissing(name string) bool {
+	_, err := os.Lstat(name)
+	return errors.Is(err, fs.ErrNotExist)
+}
