@@ -14,6 +14,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"dbdb/raft"
@@ -43,6 +44,7 @@ func TestSurvivorContinuesAloneWithItsData(t *testing.T) {
 		assert.Empty(t, stderr)
 		assert.Regexp(t, `\nDone: node1 is the only member of the new cluster [0-9a-f]{4}…\.
 1\. Keep clients away\. Stop the other nodes, and set their data aside, but do not delete it\.
+   Keep the lost nodes from starting again with their data, or the old cluster returns\.
 2\. Start node1 with its old command line, .* If it has moved, use its new address .*
 3\. Start the others with --join `+node1.addr()+`, in place of --bootstrap\.
 `, stdout)
@@ -192,10 +194,41 @@ func TestRecoverDryRunChangesNoFile(t *testing.T) {
   dropped members: node2 \(voter, localhost:\d+\)
 Acknowledged writes that are missing from node1's log are lost\.
 Unacknowledged writes in node1's log may become committed\.
+A backup of the old cluster is newer than this log if the index in its last line is above \d+\.
 Among the survivors of the same old cluster, choose the highest term, then the highest index: see "dbdb help recover"\.
 $`, stdout)
 		assert.Equal(t, "dbdb: nothing was changed: add --yes to proceed\n", stderr)
 		assert.True(t, maps.Equal(before, readAllFiles(t, node1.dir)), "a file was changed")
+	})
+}
+
+// An operator runs sudo dbdb recover, but the node runs as the service's user.
+func TestRecoveryAsRootKeepsTheOwnerOfTheFiles(t *testing.T) {
+	const owner, group = 1234, 5678
+	if err := os.Chown(t.TempDir(), owner, group); err != nil {
+		t.Skipf("needs root: %v", err)
+	}
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, _ := m.stoppedPair()
+		// A copy of a data directory may lack its lock file and its empty folders.
+		require.NoError(t, os.Remove(filepath.Join(node1.dir, "LOCK")))
+		require.NoError(t, os.Remove(filepath.Join(node1.dir, "snapshots")))
+		forEachPath := func(visit func(path string) error) {
+			err := filepath.WalkDir(node1.dir, func(path string, _ fs.DirEntry, err error) error { return errors.Join(err, visit(path)) })
+			require.NoError(t, err)
+		}
+		forEachPath(func(path string) error { return os.Chown(path, owner, group) })
+
+		code, _, stderr := node1.runRecover("--yes")
+
+		require.Zero(t, code, stderr)
+		forEachPath(func(path string) error {
+			var file syscall.Stat_t
+			err := syscall.Stat(path, &file)
+			assert.EqualValues(t, owner, file.Uid, path)
+			assert.EqualValues(t, group, file.Gid, path)
+			return err
+		})
 	})
 }
 

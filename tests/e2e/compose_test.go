@@ -62,6 +62,9 @@ func (c *composition) recoverTwice() {
 
 	plans, _ := c.script("set +e\n" + printPlans).CombinedOutput() // A plan exits with 2.
 	require.Equal(c.t, 2, strings.Count(string(plans), "last log entry"), "%s", plans)
+	exports, _ := filepath.Glob(filepath.Join(c.dir, "node2-*.jsonl"))
+	require.Len(c.t, exports, 1)
+	require.Contains(c.t, readFile(c.t, exports[0]), `"key":"kept"`)
 	c.runScript(recoverNode2 + startOthers)
 	awaitVoters(c.servers)
 	c.servers[0].set("kept", "only in the first recovery")

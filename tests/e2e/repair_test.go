@@ -188,7 +188,11 @@ func recoverSurvivor(t *testing.T, servers []*server, survivor *server) {
 	section := manualSection(t, "backup.md", "Quorum loss")
 	step := func(number string, s *server) string {
 		words := find(t, "(?m)^"+number+`\. .*?`+"`(.*?)`", section)
-		return strings.NewReplacer("DIR", s.data(), "RECOVERED", survivor.address()).Replace(strings.Join(words, " "))
+		return strings.NewReplacer("DIR", s.data(), "RECOVERED", survivor.address(),
+			"ADDRESS", s.address(), "NEW_FILE", s.name+".jsonl").Replace(strings.Join(words, " "))
+	}
+	if survivor.isUp() {
+		runCommand(t, servers, step("1", survivor))
 	}
 	for _, s := range servers {
 		if s.isUp() {

@@ -18,9 +18,13 @@ const RecoverHelp = `Recover only if a majority of the voters are lost for good.
 stopped or cut off, bring them back instead. A survivor is a node that still has
 its data. Writes that never reached the survivor that you recover are lost.
 
-1. Keep clients away until step 8. Run dbdb status against every running node.
-   If the nodes belong to two clusters, first read "Two clusters" below.
-2. Stop all nodes.
+1. Keep clients away until step 8. Before you stop any node, save the keys of each
+   running survivor, because its disk may be damaged. If an export fails, go on:
+     dbdb export --stale --http <address> --to <new file>
+   Copy your last backup too, so that no later export can replace it.
+2. Run dbdb status against every running node. If the nodes belong to two clusters,
+   read "Two clusters" below. Stop all nodes. Keep the lost nodes from starting
+   again, even if their hosts boot: with their data, they revive the old cluster.
 3. On every survivor, run dbdb recover without --yes. That changes nothing, and
    prints the node's cluster and last log entry. A removed node needs
    --even-if-removed: make sure that its cluster does not live on elsewhere.
@@ -30,27 +34,43 @@ its data. Writes that never reached the survivor that you recover are lost.
    log can have the higher index. On that node, repeat the command with --yes.
 5. Set the data of all other nodes aside: give the data directory a new, unused
    name or, if it is a mount point, move its contents into a new subfolder.
-6. Start the recovered node with its old command line, and check your keys.
+6. Start the recovered node with its old command line, and check your keys. If it
+   refuses to start because of its --join, read "Two clusters" below.
 7. Start the others with --join and the recovered node's HTTP address, in place
    of --bootstrap. A node with --peers needs --join too, unless its list has that
    address. Nodes that do not know that address can form an empty cluster.
 8. Let the clients return. Delete the old data only once you miss nothing.
+
+A backup or an export may be newer than the survivor. Its last line has a field
+such as "since":"3f2a91bc-812", which names its cluster and its index. If that is
+the plan's old cluster, and the index is higher than the plan's, the file has writes
+that the survivor lacks. Run dbdb import --exact with that file after step 6.
+If no survivor's data is readable, restore the file with the highest index into a
+new cluster, as the manual's backup.md explains.
 
 Starting again from another survivor loses every write since the first recovery.
 So first run dbdb export. Then stop all nodes, set their data aside, put back that
 survivor's data, and go to step 3. Afterwards, import only the keys that you need,
 because an import overwrites the survivor's values.
 
-Two clusters: their logs cannot be compared. Find out which cluster has your keys,
-and how the other began. dbdb list --http <address> asks a cluster that serves.
-* If a restore or dbdb recover created one cluster to replace the other, keep the
-  replacement. Do not recover a node that is left over from the replaced cluster.
-  Stop that node, set its data aside, and start it with --join.
-* Nodes without data may have formed a cluster by accident, even after a recovery.
-  If it serves, export what clients have written to it. Stop its nodes, and set
-  their data aside. Start the nodes that have your keys. If they are no quorum, go
-  to step 2. Otherwise run dbdb members remove for each stopped node that
-  dbdb members lists, and let the stopped nodes join as in step 7.
+Two clusters: their logs cannot be compared. If both have served, either may have
+writes that the other lacks, so save both before you give one up.
+a. Keep clients away. Export each cluster into a new file, as in step 1. If a node
+   refuses to start because of its --join, start it without that flag.
+b. Compare the exports, find out how the newer cluster began, and choose one to keep.
+   * A restore or dbdb recover was meant to replace the older cluster. Keep the
+     replacement, unless the older cluster has more of the writes that you need, as
+     after a recovery during a partition. If you keep the older cluster, fencing
+     tokens fall: reset the highest token in each resource that checks them.
+   * Nodes without data may have formed a cluster by accident, even after a recovery.
+     Keep the cluster that has your keys, even if it has no quorum.
+c. Stop all nodes of the cluster that you give up, and set their data aside as in
+   step 5. Do not recover them.
+d. Start the nodes of the cluster that you keep. If they are no quorum, recover one
+   of them, from step 2. Otherwise run dbdb members remove for each stopped node
+   that dbdb members lists, and let the stopped nodes join as in step 7.
+e. From the other cluster's export, import only the keys that you need. Then let
+   the clients return.
 `
 
 // printPlan prints what will happen, what may be lost, and what runs at the members' addresses.
@@ -76,6 +96,7 @@ func (r *recovery) printPlan() {
 	}
 	fmt.Fprintf(r.Out, "Acknowledged writes that are missing from %s's log are lost.\n", r.self.Name())
 	fmt.Fprintf(r.Out, "Unacknowledged writes in %s's log may become committed.\n", r.self.Name())
+	fmt.Fprintf(r.Out, "A backup of the old cluster is newer than this log if the index in its last line is above %d.\n", last)
 	if r.forming {
 		fmt.Fprintf(r.Out, "%s stops waiting for a majority of --peers, and accepts writes alone.\n", r.self.Name())
 	}
@@ -107,8 +128,8 @@ func (r *recovery) warnings() (warnings []string) {
 	isForeign := func(st responder) bool { return st.Cluster != "" && st.Cluster != r.cluster }
 	if slices.ContainsFunc(r.responders, isForeign) {
 		warnings = append(warnings, fmt.Sprintf("another cluster runs at the members' addresses. "+
-			"If it is a restore or a recovery, it has the current data: keep it, and give up the data of %[1]s. "+
-			"Only if it is an accident should %[1]s replace it.", r.self.Name()))
+			"It may be a restore, a recovery or an accident, and may have writes that %s lacks. "+
+			`Before you give up either, read "Two clusters" in "dbdb help recover".`, r.self.Name()))
 	}
 	// A responder's status has its last index, but not the term of its last entry. A deposed leader can have the higher
 	// index and the worse log.
@@ -138,6 +159,7 @@ func (r *recovery) printNextSteps(id string) {
 
 // nextSteps takes the recovered node's name and HTTP address.
 const nextSteps = `1. Keep clients away. Stop the other nodes, and set their data aside, but do not delete it.
+   Keep the lost nodes from starting again with their data, or the old cluster returns.
 2. Start %[1]s with its old command line, and check your keys. If it has moved, use its new address here and in step 3.
 3. Start the others with --join %[2]s, in place of --bootstrap.
    A node with --peers needs --join too, unless its list has %[2]s. Otherwise they can form an empty cluster.
