@@ -69,7 +69,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	err := s.route(w, r)
 	if err != nil {
 		s.denials.record(r, err)
-		s.replyError(w, err)
+		s.replyError(w, r, err)
 	}
 }
 
@@ -167,7 +167,7 @@ func (s *Server) recoverPanic(w http.ResponseWriter, r *http.Request) {
 	if p == http.ErrAbortHandler {
 		panic(p)
 	}
-	s.replyError(w, s.cluster.Panicked(r.URL.Path, p))
+	s.replyError(w, r, s.cluster.Panicked(r.URL.Path, p))
 }
 
 // listMethods returns the value of a path's Allow header.

@@ -1,4 +1,5 @@
 // The requests that the web UI sends, all to the node that served it.
+import { TokenError, allowPrompt, renewToken } from './token.js'
 
 const keysPerPage = 12
 
@@ -8,9 +9,35 @@ const proxyResponded = 'A proxy responded in place of the node. Reload the page 
 // basePath is /, or the path under which a proxy serves the node, such as /dbdb/.
 export const basePath = new URL('..', import.meta.url).pathname
 
-// send uses an absolute URL, because fetch rejects a relative URL if the page's address has a token,
+// baseURL is absolute, because fetch rejects a relative URL if the page's address has a token,
 // as in x:token@localhost.
-const send = (path, options) => fetch(location.origin + basePath + path, options)
+const baseURL = location.origin + basePath
+
+// send throws a TokenError if the node rejects the browser's token. A rejected request has no effect, so
+// send may repeat even a write.
+async function send(path, options = {}) {
+  const headers = { ...options.headers, 'Dbdb-Prompt': 'none' }
+  const response = await fetch(baseURL + path, { ...options, headers })
+  if (!await rejectsToken(response)) return response
+
+  const isRenewed = await renewToken(baseURL)
+  if (!isRenewed) throw new TokenError()
+  // This request allows a challenge, because a browser may send a token only when it is challenged.
+  return fetch(baseURL + path, options)
+}
+
+// rejectsToken checks the error's code, because a proxy may send the status 401 for its own reasons.
+async function rejectsToken(response) {
+  if (response.status !== 401) return false
+  const { code } = await errorFrom(response.clone())
+  return code === 'unauthorized'
+}
+
+// askForToken opens the browser's prompt at the user's request.
+export function askForToken() {
+  allowPrompt()
+  renewToken(baseURL)
+}
 
 // errorFrom converts a failed response. If the token lacks a permission, the error has the token's scope.
 async function errorFrom(response) {
@@ -54,6 +81,7 @@ export async function fetchKey(key) {
 
 // apply sends a write. Like fetch, it throws a TypeError if no response arrives.
 export async function apply(operation) {
+  allowPrompt() // The editor covers the button that asks for a token, and closing the editor would lose its text.
   const response = await send('apply', {
     method: 'POST',
     headers: { 'Content-Type': 'application/json' },

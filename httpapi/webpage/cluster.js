@@ -1,21 +1,25 @@
 // Polls the cluster's report, and redraws the page when a report arrives or the cursor moves.
 import { fetchReport } from './api.js'
 import { $ } from './dom.js'
-import { showEvents, showHeader, showNodes, showRequests, showUnreachable } from './panels.js'
+import { showEvents, showHeader, showNodes, showRequests, showTokenRejected, showUnreachable } from './panels.js'
 import { Timeline } from './timeline.js'
+import { TokenError } from './token.js'
 
 let report // the latest response of /v1/cluster
 const timeline = new Timeline()
 
 async function poll() {
-  const latest = await fetchReport().catch(() => undefined)
-  setTimeout(poll, document.hidden ? 5000 : 1000)
-  document.body.classList.toggle('outdated', !latest)
-  if (!latest) {
-    showUnreachable(report)
+  try {
+    report = await fetchReport()
+  } catch (error) {
+    document.body.classList.add('outdated')
+    if (error instanceof TokenError) showTokenRejected(report)
+    else showUnreachable(report)
     return
+  } finally {
+    setTimeout(poll, document.hidden ? 5000 : 1000)
   }
-  report = latest
+  document.body.classList.remove('outdated')
   timeline.fit(report)
   showHeader(report)
   showNodes(report, timeline)

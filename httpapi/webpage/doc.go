@@ -12,6 +12,7 @@
 //   - timeline.js and charts.js: the time range, and the SVG drawings along it.
 //   - keys.js and editor.js: the list of keys, and the dialog that edits a key.
 //   - api.js, format.js and dom.js: helpers for requests, numbers and elements.
+//   - token.js: asking for a new token when the node rejects the old token.
 //
 // # Adding a figure
 //

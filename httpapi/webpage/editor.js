@@ -2,6 +2,7 @@
 import { apply, fetchKey } from './api.js'
 import { $ } from './dom.js'
 import { keyLabel } from './format.js'
+import { TokenError } from './token.js'
 
 // opened holds the key that the user has asked for last, with its index and TTL at that time. A key that does not exist,
 // or could not be read, has the index 0. A late response must leave the dialog alone once opened is another object.
@@ -16,11 +17,16 @@ export function editNewKey(prefix) {
 export async function editKey(key) {
   const asked = { key }
   opened = asked
-  const { index, ttl, value, problem } = await fetchKey(key).catch(() => ({ index: 0, problem: 'The node did not respond.' }))
+  const { index, ttl, value, problem } = await fetchKey(key).catch(unreadableKey)
   if (opened !== asked) return
   opened = { key, index, ttl }
   showEditor({ key: keyLabel(key), value, ttl, problem })
   $('value').focus()
+}
+
+function unreadableKey(error) {
+  const problem = error instanceof TokenError ? error.message : 'The node did not respond.'
+  return { index: 0, problem }
 }
 
 // showEditor opens the dialog. If there is a problem, the value is read-only.

@@ -3,6 +3,7 @@ import { fetchKeys } from './api.js'
 import { $, el, setText } from './dom.js'
 import { editKey, editNewKey } from './editor.js'
 import { keyLabel, valuePreview } from './format.js'
+import { TokenError } from './token.js'
 
 let after = ''   // the key before this page
 let lastKey = '' // the last key of this page
@@ -36,7 +37,7 @@ async function readPage(prefix) {
   try {
     return await fetchKeys({ prefix, after })
   } catch (error) {
-    if (error.scope) throw error
+    if (error.scope || error instanceof TokenError) throw error
     const page = await fetchKeys({ prefix, after, stale: true })
     return { ...page, warning: 'These keys may be stale: this node cannot confirm them with a quorum.' }
   }

@@ -1,5 +1,5 @@
 // Puts the cluster's figures, charts and events into the elements of index.html, from top to bottom.
-import { basePath } from './api.js'
+import { askForToken, basePath } from './api.js'
 import { drawAxisLabels, drawChart, drawLane } from './charts.js'
 import { $, el, setText } from './dom.js'
 import { clusterFigures, findNode, nodeFigures, otherNodes, requestFigures } from './figures.js'
@@ -29,6 +29,16 @@ export function showUnreachable(report) {
   const peers = report ? otherNodes(report, report.name) : []
   const links = peers.flatMap((peer) => [nodeLink(report, peer), ' '])
   $('about').replaceChildren(...links)
+}
+
+// showTokenRejected names the cause, and offers the browser's prompt to a user who has cancelled it.
+export function showTokenRejected(report) {
+  const text = `${report?.name ?? 'This node'} rejects your token.`
+  if ($('summary').textContent === text) return
+  showSummary({ text, level: 'warning' })
+  const button = el('button', { type: 'button' }, 'enter a token')
+  button.addEventListener('click', askForToken)
+  $('about').replaceChildren('The token may have been replaced. Enter a new token as the password. ', button)
 }
 
 // nodeLink links to another node's web UI. With Docker Compose, the browser reaches all nodes under
