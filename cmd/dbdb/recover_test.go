@@ -43,8 +43,9 @@ func TestSurvivorContinuesAloneWithItsData(t *testing.T) {
 		require.Zero(t, code, stderr)
 		assert.Empty(t, stderr)
 		assert.Regexp(t, `\nDone: node1 is the only member of the new cluster [0-9a-f]{4}…\.
-1\. Keep clients away\. Stop the other nodes, and set their data aside, but do not delete it\.
-   Keep the lost nodes from starting again with their data, or the old cluster returns\.
+1\. Keep clients away, and keep the lost nodes from starting again with their data\.
+   If one has come back, it may have later writes: first read "Two clusters" in "dbdb help recover"\.
+   Stop the other nodes, and set their data aside, but do not delete it\.
 2\. Start node1 with its old command line, .* If it has moved, use its new address .*
 3\. Start the others with --join `+node1.addr()+`, in place of --bootstrap\.
 `, stdout)
@@ -194,7 +195,7 @@ func TestRecoverDryRunChangesNoFile(t *testing.T) {
   dropped members: node2 \(voter, localhost:\d+\)
 Acknowledged writes that are missing from node1's log are lost\.
 Unacknowledged writes in node1's log may become committed\.
-A backup of the old cluster is newer than this log if the index in its last line is above \d+\.
+A backup of the old cluster may have writes that this log lacks, and is newer if the index in its last line is above \d+\.
 Among the survivors of the same old cluster, choose the highest term, then the highest index: see "dbdb help recover"\.
 $`, stdout)
 		assert.Equal(t, "dbdb: nothing was changed: add --yes to proceed\n", stderr)

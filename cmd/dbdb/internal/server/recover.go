@@ -53,7 +53,7 @@ func Recover(cfg RecoverConfig) error {
 	}
 	var fsys wal.FS = wal.OS{}
 	if err == nil && os.Geteuid() == 0 { // Opening the directory explains any other error.
-		fsys = newOwnerFS(identity, cfg.Out)
+		fsys = newOwnerFS(identity, cfg)
 	}
 	r := recovery{RecoverConfig: cfg}
 	if err := r.read(fsys, cfg.NodeID); err != nil {

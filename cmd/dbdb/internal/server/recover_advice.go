@@ -23,40 +23,53 @@ its data. Writes that never reached the survivor that you recover are lost.
      dbdb export --stale --http <address> --to <new file>
    Copy your last backup too, so that no later export can replace it.
 2. Run dbdb status against every running node. If the nodes belong to two clusters,
-   read "Two clusters" below. Stop all nodes. Keep the lost nodes from starting
-   again, even if their hosts boot: with their data, they revive the old cluster.
-3. On every survivor, run dbdb recover without --yes. That changes nothing, and
-   prints the node's cluster and last log entry. A removed node needs
+   read "Two clusters" below. If your cluster serves, do not recover. Otherwise:
+   Stop all nodes. Keep the lost nodes from starting again, even if their hosts
+   boot: with their data, they revive the old cluster.
+3. On every survivor, run dbdb recover without --yes, and save the plan. That changes
+   nothing, and prints the node's cluster and last log entry. A removed node needs
    --even-if-removed: make sure that its cluster does not live on elsewhere.
    If the plans name different clusters, first read "Two clusters" below.
+   If the data of every survivor is corrupt, read "Backups" below.
 4. Choose the survivor whose last entry has the highest term. Compare indexes
    only if the terms are equal. Do not choose by dbdb status, because the worse
    log can have the higher index. On that node, repeat the command with --yes.
-5. Set the data of all other nodes aside: give the data directory a new, unused
-   name or, if it is a mount point, move its contents into a new subfolder.
-6. Start the recovered node with its old command line, and check your keys. If it
-   refuses to start because of its --join, read "Two clusters" below.
+5. If a lost node has come back with its data, now or later, read "Two clusters"
+   before you touch it. Set the data of all other nodes aside: give the data
+   directory a new, unused name or, if it is a mount point, move its contents into
+   a new subfolder.
+6. Start the recovered node with its old command line. If it refuses because of its
+   --join, or its dbdb status reports a split brain, read "Two clusters". Check your
+   keys, as "Backups" explains.
 7. Start the others with --join and the recovered node's HTTP address, in place
    of --bootstrap. A node with --peers needs --join too, unless its list has that
    address. Nodes that do not know that address can form an empty cluster.
 8. Let the clients return. Delete the old data only once you miss nothing.
 
-A backup or an export may be newer than the survivor. Its last line has a field
-such as "since":"3f2a91bc-812", which names its cluster and its index. If that is
-the plan's old cluster, and the index is higher than the plan's, the file has writes
-that the survivor lacks. Run dbdb import --exact with that file after step 6.
-If no survivor's data is readable, restore the file with the highest index into a
-new cluster, as the manual's backup.md explains.
+Backups: a backup or an export may be newer than the survivor. Its last line has a
+field such as "since":"3f2a91bc-812", which names its cluster and its index. Among
+the files that have all keys of the plan's old cluster, take the highest index.
+* If that index is higher than the plan's, the file has writes that the survivor
+  lacks. Run dbdb import --exact with the file in step 6. An export of step 1 also
+  needs --force, and is safe here, because it is newer than the recovered keys.
+* Otherwise compare the file with the recovered keys all the same. A survivor that
+  was cut off as the leader can have the higher index, and still lack writes.
+* If no survivor can be recovered, restore the file into a new cluster, as the
+  manual's backup.md explains.
 
 Starting again from another survivor loses every write since the first recovery.
 So first run dbdb export. Then stop all nodes, set their data aside, put back that
 survivor's data, and go to step 3. Afterwards, import only the keys that you need,
-because an import overwrites the survivor's values.
+because an import overwrites the survivor's values: delete the other keys' lines,
+keep the file's last line, and do not use --exact.
 
 Two clusters: their logs cannot be compared. If both have served, either may have
 writes that the other lacks, so save both before you give one up.
 a. Keep clients away. Export each cluster into a new file, as in step 1. If a node
    refuses to start because of its --join, start it without that flag.
+   A lost node that has returned without a quorum cannot be exported. Stop it, and
+   compare its plan with the saved plans, as in step 4. If it is the best survivor,
+   start again from it, as above.
 b. Compare the exports, find out how the newer cluster began, and choose one to keep.
    * A restore or dbdb recover was meant to replace the older cluster. Keep the
      replacement, unless the older cluster has more of the writes that you need, as
@@ -66,11 +79,11 @@ b. Compare the exports, find out how the newer cluster began, and choose one to 
      Keep the cluster that has your keys, even if it has no quorum.
 c. Stop all nodes of the cluster that you give up, and set their data aside as in
    step 5. Do not recover them.
-d. Start the nodes of the cluster that you keep. If they are no quorum, recover one
-   of them, from step 2. Otherwise run dbdb members remove for each stopped node
-   that dbdb members lists, and let the stopped nodes join as in step 7.
-e. From the other cluster's export, import only the keys that you need. Then let
-   the clients return.
+d. Start the nodes of the cluster that you keep. If they do not form a quorum,
+   recover one of them, from step 2. Otherwise run dbdb members remove for each
+   stopped node that dbdb members lists, and let the stopped nodes join as in step 7.
+e. From the other cluster's export, import only the keys that you need, as above.
+   Ignore any advice to use --advance-index. Then let the clients return.
 `
 
 // printPlan prints what will happen, what may be lost, and what runs at the members' addresses.
@@ -96,7 +109,7 @@ func (r *recovery) printPlan() {
 	}
 	fmt.Fprintf(r.Out, "Acknowledged writes that are missing from %s's log are lost.\n", r.self.Name())
 	fmt.Fprintf(r.Out, "Unacknowledged writes in %s's log may become committed.\n", r.self.Name())
-	fmt.Fprintf(r.Out, "A backup of the old cluster is newer than this log if the index in its last line is above %d.\n", last)
+	fmt.Fprintf(r.Out, "A backup of the old cluster may have writes that this log lacks, and is newer if the index in its last line is above %d.\n", last)
 	if r.forming {
 		fmt.Fprintf(r.Out, "%s stops waiting for a majority of --peers, and accepts writes alone.\n", r.self.Name())
 	}
@@ -158,8 +171,9 @@ func (r *recovery) printNextSteps(id string) {
 }
 
 // nextSteps takes the recovered node's name and HTTP address.
-const nextSteps = `1. Keep clients away. Stop the other nodes, and set their data aside, but do not delete it.
-   Keep the lost nodes from starting again with their data, or the old cluster returns.
+const nextSteps = `1. Keep clients away, and keep the lost nodes from starting again with their data.
+   If one has come back, it may have later writes: first read "Two clusters" in "dbdb help recover".
+   Stop the other nodes, and set their data aside, but do not delete it.
 2. Start %[1]s with its old command line, and check your keys. If it has moved, use its new address here and in step 3.
 3. Start the others with --join %[2]s, in place of --bootstrap.
    A node with --peers needs --join too, unless its list has %[2]s. Otherwise they can form an empty cluster.

@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"sync"
 	"syscall"
 
 	"dbdb/raft/wal"
@@ -17,12 +18,16 @@ import (
 type ownerFS struct {
 	wal.OS
 	uid, gid int
-	out      io.Writer
+	warn     func()
 }
 
-func newOwnerFS(old fs.FileInfo, out io.Writer) ownerFS {
+func newOwnerFS(old fs.FileInfo, cfg RecoverConfig) ownerFS {
 	ids := old.Sys().(*syscall.Stat_t)
-	return ownerFS{uid: int(ids.Uid), gid: int(ids.Gid), out: out}
+	warn := sync.OnceFunc(func() {
+		fmt.Fprintf(cfg.Out, "Warning: the new files did not get the owner of the old ones. Before you start the node, run: chown -R %d:%d %s\n",
+			ids.Uid, ids.Gid, cfg.DataDir)
+	})
+	return ownerFS{uid: int(ids.Uid), gid: int(ids.Gid), warn: warn}
 }
 
 func (o ownerFS) Create(name string) (wal.File, error) {
@@ -55,7 +60,7 @@ func (o ownerFS) Lock(name string) (io.Closer, error) {
 // giveAway only warns of a failure, because a container or a network share may deny root a change of owner.
 func (o ownerFS) giveAway(name string) {
 	if err := os.Lchown(name, o.uid, o.gid); err != nil {
-		fmt.Fprintf(o.out, "Warning: %v. Before you start the node, make sure that user %d owns all its files.\n", err, o.uid)
+		o.warn()
 	}
 }
 
