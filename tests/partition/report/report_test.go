@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dbdb/tests/partition/history"
+	"dbdb/tests/testkit/browser"
 	"dbdb/tests/verdict"
 
 	"github.com/stretchr/testify/assert"
@@ -133,6 +134,22 @@ func TestChartShowsTheTimedRequestThatIsSlowestForItsBound(t *testing.T) {
 	svg := drawChart(history.Result{Duration: time.Second, Buckets: buckets})
 
 	assert.Regexp(t, `class="bound".*class="late".*30ms, with a bound of 20ms`, svg)
+}
+
+func TestChartAndLegendKeepTheirColorsInAContrastTheme(t *testing.T) {
+	sample := history.Sample{Op: history.Op{Return: 100 * time.Millisecond}}
+	result := history.Result{
+		World:    history.Setup{Nodes: 3},
+		Duration: time.Second,
+		Buckets:  history.Summarize([]history.Sample{sample}, time.Second),
+		Leaders:  []history.Span{{Name: "term 2", Nodes: []int{0}, To: time.Second}},
+	}
+	path := filepath.Join(t.TempDir(), "report.html")
+	require.NoError(t, reportOf(result).Write(path))
+
+	p := browser.Open(t, "file://"+path)
+
+	p.CheckForcedColors("svg", ".legend span::before")
 }
 
 func TestElectionTimeoutIsMentionedOnlyIfItMayBeTheCause(t *testing.T) {

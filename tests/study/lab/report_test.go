@@ -13,6 +13,7 @@ import (
 
 	"dbdb/tests/mutants/mutant"
 	"dbdb/tests/study/typedlogs"
+	"dbdb/tests/testkit/browser"
 )
 
 func TestEachKindOfCrashShowsItsLineTheEventsAndTheState(t *testing.T) {
@@ -72,6 +73,11 @@ func TestFailedSeedGivesWayToAShorterOneThatRepeatsAndIsDrawn(t *testing.T) {
 	require.NoError(t, err)
 	assert.Contains(t, string(picture), "Broken rule: Election restriction")
 	assert.Equal(t, 1, strings.Count(string(picture), ` guilty"`))
+
+	t.Run("in a contrast theme", func(t *testing.T) {
+		p := browser.Open(t, "file://"+filepath.Join(string(h), pictureFile))
+		p.CheckForcedColors(".leader", ".entry", ".committed", ".arrow")
+	})
 }
 
 func TestFigure8FailsInItsStep(t *testing.T) {
