@@ -42,6 +42,7 @@ func TestWebUIDeletesTheKeyThatWasOpened(t *testing.T) {
 
 	p.Click("#delete")
 	p.Await(`document.querySelectorAll('#list li').length === 1`)
+	assert.Equal(t, "job", p.Text("#list :focus span"), "the focus moves to the remaining key")
 	_, err = c.Client().Get(t.Context(), "job")
 	assert.NoError(t, err)
 }
@@ -173,6 +174,61 @@ func TestWebUITakesNoChangeWhileItSaves(t *testing.T) {
 	assert.Equal(t, "1", typedValue(p))
 	assert.Equal(t, 1, heldRequests(p), "writes")
 	p.Picture("saving.png")
+}
+
+func TestWebUIKeepsTheFocusAfterARejectedSave(t *testing.T) {
+	p := listKeys(t, nodeWithKey(t, "a").URL)
+	holdRequests(p, "/apply")
+	p.Click("#new")
+	p.Type("a")
+	p.Click("#save")
+	p.Await(`document.activeElement === document.body`) // The button is disabled while the write is in flight.
+
+	releaseRequest(p)
+	p.Await(`document.querySelector('#edit-error').textContent.includes('already exists')`)
+	var focused string
+	p.Read(`document.activeElement.id`, &focused)
+	assert.Equal(t, "save", focused)
+	p.Problems() // The console reports the status of the rejection.
+}
+
+// WebKit always begins with the caret before a field's text. Chromium does so only if the caret was left there.
+func TestWebUIPutsTheCaretAfterTheText(t *testing.T) {
+	p := editLastKey(t, nodeWithKey(t, "user/a").URL)
+	p.Press("Home", "Escape")
+	p.Click("#list button")
+	p.Await(`document.querySelector('#editor').open`)
+	p.Type("2")
+	assert.Equal(t, "12", typedValue(p))
+	p.Press("Escape")
+
+	p.Click("#prefix")
+	p.Type("user/")
+	p.Click("#new")
+	p.Press("Home", "Escape")
+	p.Click("#new")
+	p.Type("ann")
+	var key string
+	p.Read(`document.querySelector('#key').value`, &key)
+	assert.Equal(t, "user/ann", key)
+}
+
+// A screen reader announces an alert whenever it is written, even with the same text.
+func TestWebUIWritesAnAlertOnce(t *testing.T) {
+	p := listKeys(t, nodeWithKey(t, "a").URL)
+	p.Read(`window.fetch = () => Promise.reject(new TypeError('Failed to fetch')), true`, new(bool))
+	p.Click("#prefix")
+	p.Type("a") // Each change of the filter refreshes the list.
+	p.Await(`document.querySelector('#list-error').textContent`)
+	const countRewrites = `window.rewrites = 0
+		new MutationObserver(() => rewrites++).observe(document.querySelector('#list-error'), { childList: true })
+		true`
+	p.Read(countRewrites, new(bool))
+
+	p.Type("b")
+	var rewrites int
+	p.Read(`rewrites`, &rewrites)
+	assert.Zero(t, rewrites)
 }
 
 func TestWebUIOfADeadNodeIsDimmedAndOffersNoWrite(t *testing.T) {

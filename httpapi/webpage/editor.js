@@ -12,6 +12,7 @@ let opened
 export function editNewKey(prefix) {
   opened = { index: 0 }
   showEditor({ key: prefix })
+  focusAtEnd($('key'))
 }
 
 export async function editKey(key) {
@@ -21,7 +22,13 @@ export async function editKey(key) {
   if (opened !== asked) return
   opened = { key, index, ttl }
   showEditor({ key: keyLabel(key), value, ttl, problem })
-  $('value').focus()
+  focusAtEnd($('value'))
+}
+
+// focusAtEnd puts the caret after a field's text. WebKit would put the caret before the text.
+function focusAtEnd(field) {
+  field.focus()
+  field.setSelectionRange(field.value.length, field.value.length)
 }
 
 function unreadableKey(error) {
@@ -55,6 +62,7 @@ function enableControls({ isWriting }) {
 // write applies an operation to the key, unless the key changed after the dialog opened.
 async function write(operation) {
   const written = opened
+  const focused = document.activeElement
   $('edit-error').textContent = 'Waiting for the node. Closing this dialog does not undo the change.'
   enableControls({ isWriting: true })
   try {
@@ -65,6 +73,8 @@ async function write(operation) {
     if (opened !== written) return
     $('edit-error').textContent = describeWriteError(error)
     enableControls({ isWriting: false })
+    // A button loses the focus when it is disabled.
+    if (document.activeElement === document.body) focused.focus()
   }
 }
 

@@ -20,14 +20,14 @@ async function refresh() {
     if (id < lastShown) return
     lastShown = id
     if (prefix === $('prefix').value) showPage(page)
-    $('list-error').textContent = page.warning ?? ''
+    setText($('list-error'), page.warning ?? '')
   } catch (error) {
     if (id <= lastShown) return
     if (error.scope) {
       lastShown = id
       showDenied(error)
     } else {
-      $('list-error').textContent = error.message
+      setText($('list-error'), error.message)
     }
   }
 }
@@ -69,7 +69,7 @@ function showDenied({ scope, message }) {
   if (hasJustOpened) {
     $('scope').querySelector('button').click()
   } else {
-    $('list-error').textContent = message
+    setText($('list-error'), message)
   }
 }
 
@@ -89,6 +89,7 @@ function showScope(scope) {
 function showPage({ keys, more }) {
   lastKey = keys.at(-1)?.key
   const list = $('list')
+  const focused = document.activeElement
   while (list.children.length > keys.length) list.lastElementChild.remove()
   while (list.children.length < keys.length) list.append(emptyRow())
   keys.forEach((entry, i) => fillRow(list.children[i], entry))
@@ -99,6 +100,13 @@ function showPage({ keys, more }) {
   $('pages').hidden = !more && !after
   $('next').hidden = !more
   $('first').hidden = !after
+
+  // The focus would be lost with a deleted key's row, or with the button that has led to the last page.
+  const isFocusLost = !focused.isConnected || focused.closest('[hidden]')
+  if (isFocusLost) {
+    const successor = list.querySelector('li:last-child button') ?? $('new')
+    successor.focus({ preventScroll: true })
+  }
 }
 
 function emptyRow() {
