@@ -72,11 +72,28 @@ func TestPageOfAnElection(t *testing.T) {
 	event.Store(`{"at": 1599000000, "node": "node2", "text": "node1 is reachable"},`)
 	p.Await(`document.querySelector('#story li').textContent.includes('node1 is reachable')`)
 	assert.Contains(t, p.Text("#story [open]"), "make playground", "who copies the commands still sees them")
+	var focused string
+	p.Read(`document.activeElement.textContent`, &focused)
+	assert.Equal(t, "replay this election", focused, "the focus after a new event")
 
 	p.Resize(390, 844)
 	var cut []string
 	p.Read(`[...document.querySelectorAll('.address, #story pre')].filter((e) => e.scrollWidth > e.clientWidth).map((e) => e.textContent)`, &cut)
 	assert.Empty(t, cut, "cut off on a phone")
+}
+
+func TestPageIsLegibleInEachTheme(t *testing.T) {
+	p := openPage(t, func() string { return fmt.Sprintf(report, "") })
+	p.CheckAccess()
+	p.CheckForcedColors("#summary::before")
+}
+
+func TestPhonesLeaveKeysAndValuesAsTyped(t *testing.T) {
+	p := openPage(t, func() string { return fmt.Sprintf(report, "") })
+	var corrected []string
+	p.Read(`[...document.querySelectorAll('input, textarea')]
+		.filter((e) => !e.matches('[autocapitalize=off][autocorrect=off][spellcheck=false]')).map((e) => e.id)`, &corrected)
+	assert.Empty(t, corrected)
 }
 
 // A node without a quorum cannot tell whether the others are down, or its own link is.

@@ -115,6 +115,7 @@ export function showEvents(report) {
 
   const openItems = [...list.querySelectorAll('li:has([open])')]
   const openSeconds = openItems.map((item) => Number(item.dataset.at))
+  const focusedSecond = document.activeElement.closest('#story li')?.dataset.at
   const oldestWin = events.findLast(isElectionWin)
   const items = events.map((event) => {
     const second = Math.floor(event.at / 1e6)
@@ -126,6 +127,7 @@ export function showEvents(report) {
     return el('li', { 'data-at': second, class: eventClass(event) }, time, text)
   })
   list.replaceChildren(...items)
+  if (focusedSecond) list.querySelector(`[data-at="${focusedSecond}"] summary`)?.focus({ preventScroll: true })
 }
 
 function eventClass(event) {
