@@ -29,31 +29,58 @@ func (p *Page) CheckAccess() {
 	p.Resize(1280, 800)
 }
 
-// checkNames checks that a screen reader has a word for everything that can be pressed or filled in.
+// checkNames checks that a screen reader has a word for everything that can be pressed or filled in, that it can tell
+// the buttons apart, and that no drawing has only a symbol to offer.
 func (p *Page) checkNames() {
 	p.t.Helper()
+	type text struct{ Value string }
 	var tree struct {
 		Nodes []struct {
-			Ignored          bool
-			Role, Name       struct{ Value any }
-			BackendDOMNodeID int
+			Ignored                 bool
+			Role, Name, Description text
+			BackendDOMNodeID        int
 		}
 	}
 	p.call("Accessibility.getFullAXTree", map[string]any{}, &tree)
+	buttons := map[string]string{} // the HTML of a button, by its name and description
 	for _, n := range tree.Nodes {
-		switch n.Role.Value {
-		case "button", "link", "textbox", "searchbox", "DisclosureTriangle":
-			if !n.Ignored && (n.Name.Value == nil || n.Name.Value == "") {
-				var element struct{ OuterHTML string }
-				p.call("DOM.getOuterHTML", map[string]any{"backendNodeId": n.BackendDOMNodeID}, &element)
-				assert.Fail(p.t, fmt.Sprintf("a %v has no name: %s", n.Role.Value, element.OuterHTML))
+		role := n.Role.Value
+		isButton := role == "button" || role == "DisclosureTriangle"
+		isControl := isButton || role == "link" || role == "textbox" || role == "searchbox"
+		if n.Ignored || !isControl {
+			continue
+		}
+		if n.Name.Value == "" {
+			assert.Fail(p.t, fmt.Sprintf("a %v has no name: %s", role, p.htmlOf(n.BackendDOMNodeID)))
+		}
+		if isButton {
+			spoken := n.Name.Value + " " + n.Description.Value
+			html := p.htmlOf(n.BackendDOMNodeID)
+			if other, isTaken := buttons[spoken]; isTaken {
+				assert.Equal(p.t, other, html, "different buttons have the name %q", spoken)
 			}
+			buttons[spoken] = html
 		}
 	}
+	var symbols []string
+	p.Read(bareSymbols, &symbols)
+	assert.Empty(p.t, symbols, "drawn symbols that have no name")
 }
 
+func (p *Page) htmlOf(nodeID int) string {
+	p.t.Helper()
+	var element struct{ OuterHTML string }
+	p.call("DOM.getOuterHTML", map[string]int{"backendNodeId": nodeID}, &element)
+	return element.OuterHTML
+}
+
+// bareSymbols lists the drawn texts that have no letter or digit, unless they are part of something that has a name.
+const bareSymbols = `[...document.querySelectorAll('svg text')]
+	.filter((e) => /^[^\p{L}\p{N}]+$/u.test(e.textContent) && !e.closest('[aria-label]:is(svg, svg *), [aria-hidden], [inert]'))
+	.map((e) => e.parentElement.outerHTML.slice(0, 120))`
+
 // paleText lists texts whose contrast to what lies behind them is below 4.5, as WCAG 2.2 measures it. It
-// paints the backgrounds and then the text on one pixel. Drawings and disabled buttons are exempt.
+// paints the backgrounds, the shapes below a drawn text, and then the text on one pixel. Disabled buttons are exempt.
 const paleText = `(() => {
 	const canvas = new OffscreenCanvas(1, 1).getContext('2d', { willReadFrequently: true })
 	const paint = (colour, opacity) => {
@@ -65,6 +92,16 @@ const paleText = `(() => {
 			return part <= 0.04045 ? part / 12.92 : ((part + 0.055) / 1.055) ** 2.4
 		})
 		return 0.2126 * r + 0.7152 * g + 0.0722 * b
+	}
+	const shapesBelow = (text) => {
+		const { x, y, width, height } = text.getBoundingClientRect()
+		const center = new DOMPoint(x + width / 2, y + height / 2)
+		return [...text.ownerSVGElement.querySelectorAll('circle, rect')]
+			.filter((shape) => text.compareDocumentPosition(shape) & Node.DOCUMENT_POSITION_PRECEDING)
+			.filter((shape) => shape.checkVisibility({ visibilityProperty: true }))
+			.filter((shape) => shape.isPointInFill(center.matrixTransform(shape.getScreenCTM().inverse())))
+			.map((shape) => getComputedStyle(shape))
+			.filter((style) => style.fill !== 'none')
 	}
 	const contrast = (element) => {
 		const around = []
@@ -79,11 +116,17 @@ const paleText = `(() => {
 		let opacity = 1
 		let behind = paint('Canvas', 1)
 		for (const style of around) behind = paint(style.backgroundColor, opacity *= style.opacity)
-		const text = paint(getComputedStyle(element).color, opacity)
+		const { color, fill, stroke, paintOrder } = getComputedStyle(element)
+		const isDrawn = element instanceof SVGElement
+		if (isDrawn) {
+			for (const shape of shapesBelow(element)) behind = paint(shape.fill, shape.opacity * shape.fillOpacity)
+			if (paintOrder.startsWith('stroke')) behind = paint(stroke, opacity) // The text has an outline.
+		}
+		const text = paint(isDrawn ? fill : color, opacity)
 		return (Math.max(text, behind) + 0.05) / (Math.min(text, behind) + 0.05)
 	}
 	const isText = (node) => node.nodeType === Node.TEXT_NODE && node.data.trim()
-	return [...document.body.querySelectorAll(':not(svg, svg *, :disabled, :disabled *, script)')]
+	return [...document.body.querySelectorAll(':not(title, :disabled, :disabled *, script)')]
 		.filter((e) => [...e.childNodes].some(isText) && e.checkVisibility({ visibilityProperty: true }) && contrast(e) < 4.5)
 		.map((e) => contrast(e).toFixed(1) + ': ' + e.outerHTML.slice(0, 120))
 })()`

@@ -75,12 +75,54 @@ func (p *Page) EndDoubleClick(selector string) {
 // Drag presses the mouse at one point and releases it at another.
 func (p *Page) Drag(fromX, fromY, toX, toY float64) {
 	p.t.Helper()
+	p.BeginDrag("left", fromX, fromY, toX, toY)
+	p.EndDrag("left", toX, toY)
+}
+
+// BeginDrag presses the left, middle or right button at one point, and moves the mouse to another.
+func (p *Page) BeginDrag(button string, fromX, fromY, toX, toY float64) {
+	p.t.Helper()
 	p.mouse("mouseMoved", "none", fromX, fromY, 1)
-	p.mouse("mousePressed", "left", fromX, fromY, 1)
+	p.mouse("mousePressed", button, fromX, fromY, 1)
 	if fromX != toX || fromY != toY {
-		p.mouse("mouseMoved", "left", toX, toY, 1)
+		p.mouse("mouseMoved", button, toX, toY, 1)
 	}
-	p.mouse("mouseReleased", "left", toX, toY, 1)
+}
+
+// EndDrag releases a button at a point.
+func (p *Page) EndDrag(button string, x, y float64) {
+	p.t.Helper()
+	p.mouse("mouseReleased", button, x, y, 1)
+}
+
+// Scroll turns the mouse wheel at a point. Positive pixels scroll down.
+func (p *Page) Scroll(x, y, pixels float64) {
+	p.t.Helper()
+	type wheel struct {
+		Type   string  `json:"type"`
+		X      float64 `json:"x"`
+		Y      float64 `json:"y"`
+		DeltaX float64 `json:"deltaX"`
+		DeltaY float64 `json:"deltaY"`
+	}
+	p.call("Input.dispatchMouseEvent", wheel{Type: "mouseWheel", X: x, Y: y, DeltaY: pixels}, nil)
+}
+
+// UseFinger gives the window a touch screen.
+func (p *Page) UseFinger() {
+	p.t.Helper()
+	p.call("Emulation.setTouchEmulationEnabled", map[string]bool{"enabled": true}, nil)
+}
+
+// Tap touches a point of the touch screen.
+func (p *Page) Tap(x, y float64) {
+	p.t.Helper()
+	type touch struct {
+		Type   string               `json:"type"`
+		Points []map[string]float64 `json:"touchPoints"`
+	}
+	p.call("Input.dispatchTouchEvent", touch{"touchStart", []map[string]float64{{"x": x, "y": y}}}, nil)
+	p.call("Input.dispatchTouchEvent", touch{"touchEnd", []map[string]float64{}}, nil)
 }
 
 func (p *Page) mouse(kind, button string, x, y float64, clickCount int) {
@@ -91,11 +133,17 @@ func (p *Page) mouse(kind, button string, x, y float64, clickCount int) {
 // codes are those of keys that write no text.
 var codes = map[string]int{"Tab": 9, "Escape": 27, "Home": 36, "ArrowLeft": 37, "ArrowRight": 39}
 
-// Press presses keys, one after the other: a letter, or a name such as ArrowLeft.
+const shiftModifier = 8
+
+// Press presses keys, one after the other: a letter, or a name such as ArrowLeft or Shift+Home.
 func (p *Page) Press(keys ...string) {
 	p.t.Helper()
-	for _, key := range keys {
+	for _, name := range keys {
+		key, hasShift := strings.CutPrefix(name, "Shift+")
 		event := map[string]any{"type": "keyDown", "key": key, "code": key, "windowsVirtualKeyCode": codes[key]}
+		if hasShift {
+			event["modifiers"] = shiftModifier
+		}
 		switch {
 		case key == "Enter":
 			event["text"], event["windowsVirtualKeyCode"] = "\r", 13
