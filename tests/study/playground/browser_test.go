@@ -382,9 +382,51 @@ func TestAccess(t *testing.T) {
 		"end":          "#lessons/08-figure-8/99",
 		"first lesson": "#lessons/00-why-three-servers/99",
 		"Play":         "#run/2/cluster+5+random-timeouts/run+60/crash+n3",
+		"a cut":        "#lessons/04/9",
+		"typed logs":   "#logs",
 		"free play":    "#free/2/cluster+5/timeout+n1/deliver+RequestVote/crash+n3",
 	} {
 		t.Run(name, func(t *testing.T) { visit(t, address+play).CheckAccess() })
+	}
+}
+
+func TestContrastThemeShowsWhichEntriesAreCommitted(t *testing.T) {
+	v := visit(t, serveHere(t)+"#lessons/06/14")
+	v.Prefer("forced-colors", "active")
+	color := func(selector string) string {
+		return v.value("getComputedStyle(document.querySelector('" + selector + "')).color")
+	}
+	assert.NotEqual(t, color(".cell.committed"), color(".cell.durable:not(.committed)"))
+}
+
+// A screen reader announces whatever enters a live region.
+func TestNothingIsAnnouncedTwice(t *testing.T) {
+	const listen = `window.heard = [], new MutationObserver((changes) => {
+		const added = changes.flatMap((change) => [...change.addedNodes])
+		const announced = added.filter((node) => node.parentElement?.closest('[aria-live=polite], [role=status]'))
+		heard.push(...announced.map((node) => node.textContent))
+	}).observe(document.body, { childList: true, subtree: true }), ''`
+	v := visit(t, serveHere(t)+"#run/0/cluster+5+random-timeouts+seed=10")
+	v.value(listen)
+	for range 3 {
+		v.click("#on")
+	}
+	assert.Equal(t, 1, strings.Count(v.value("heard.join()"), "n3 times out"), "the commentary of Play")
+
+	v.follow("#lessons/01/2")
+	v.value("heard = [], ''")
+	v.click("[data-pane=past]")
+	assert.Empty(t, v.value("heard.join()"), "after a redraw of the same step")
+}
+
+// Safari lacks both functions before 17.4.
+func TestPageNeedsNoRecentFunctions(t *testing.T) {
+	v := visit(t, serveHere(t)+"#free/0/cluster+3")
+	v.value("delete Object.groupBy, delete Element.prototype.checkVisibility, ''")
+	v.click("[data-cmd='timeout n1']")
+	for _, page := range []string{"#questions", "#"} {
+		v.follow(page)
+		assert.True(t, v.sees("#failure[hidden]"), page)
 	}
 }
 
@@ -415,6 +457,17 @@ func TestPlayByKeyboard(t *testing.T) {
 	v.tabTo("← Back")
 	v.press("Enter", "Enter") // the beginning: this button can do no more
 	assert.Equal(t, "Next →", v.focus())
+
+	v = visit(t, address+"#free/2/cluster+3/timeout+n1/settle")
+	v.tabTo("n2: more")
+	v.press("Enter", "Tab", "Enter")
+	assert.Equal(t, "n2: more", v.focus(), "after a move from the menu")
+	v.click("#back")
+	v.click("[data-pane=why]")
+	v.value("document.querySelector('#events button:enabled').focus(), ''")
+	event := v.focus()
+	v.press("Enter")
+	assert.Equal(t, event, v.focus(), "after the choice of an event")
 
 	v = visit(t, address+"#lessons/03-one-write")
 	for !v.sees(".question") {

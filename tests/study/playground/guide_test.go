@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"dbdb/tests/testkit/browser"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -43,7 +45,50 @@ func (v visitor) pressNextUntilRest() (advice string) {
 	return advice + v.Text("#telling")
 }
 
-// A visitor presses buttons at random. Next must come to rest amid the faults, and repair the cluster after them.
+// look does something at random that is no move, with a real mouse. The script must stay as it is.
+func (v visitor) look(random *rand.Rand) {
+	v.t.Helper()
+	before := v.script()
+	var deed string
+	switch random.IntN(5) {
+	case 0:
+		width, height := 360+random.IntN(1560), 500+random.IntN(580)
+		deed = fmt.Sprintf("resizing the window to %d x %d", width, height)
+		v.Resize(width, height)
+	case 1:
+		deed = "scrolling"
+		x, y := v.Find("#story").Centre()
+		v.Scroll(x, y, float64(random.IntN(600)-300))
+	default:
+		targets := []string{".node circle", ".node circle", ".packet[data-inspect] circle", "header [data-pane]", "#inspector [data-inspect]"}
+		target := targets[random.IntN(len(targets))]
+		deed = "a click on " + target
+		v.clickAny(random, target)
+	}
+	v.await()
+	require.Equal(v.t, before, v.script(), "the script after %s", deed)
+}
+
+// clickAny clicks one of the elements that a selector matches, unless there is none, or something covers it.
+func (v visitor) clickAny(random *rand.Rand, selector string) {
+	v.t.Helper()
+	const aim = `((all, element = all[%d %% all.length]) => {
+		if (!element) return null
+		element.scrollIntoView({ block: 'center' })
+		const { x, y, width, height } = element.getBoundingClientRect()
+		const top = document.elementFromPoint(x + width / 2, y + height / 2)
+		return element.closest('g, button').contains(top) ? { x, y, width, height } : null
+	})(document.querySelectorAll(%q))`
+	var target *browser.Place
+	v.Read(fmt.Sprintf(aim, random.Int32(), selector), &target)
+	if target != nil {
+		x, y := target.Centre()
+		v.Drag(x, y, x, y)
+	}
+}
+
+// A visitor presses buttons at random, and looks around in between. Next must come to rest amid the faults, and repair the
+// cluster after them.
 func TestNextRecoversFromRandomMoves(t *testing.T) {
 	const cures = "[data-cmd=reconnect], [data-cmd^=start], [data-cmd^=fast]"
 	moves := []string{
@@ -57,8 +102,11 @@ func TestNextRecoversFromRandomMoves(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			v := visit(t, address+"#free/2/cluster+"+clusters[seed%4]+"/timeout+n1/settle")
 			defer v.logLinkOfFailure(seed)
+			looks := rand.New(rand.NewPCG(seed, 1))
+			v.Resize(800+looks.IntN(1120), 550+looks.IntN(530))
 			for range 15 {
 				v.pressAny(random, moves[random.IntN(len(moves))])
+				v.look(looks)
 			}
 			if random.IntN(2) == 0 {
 				v.pressNextUntilRest()

@@ -18,7 +18,7 @@ func TestStartPageIsShortAndLeadsEverywhere(t *testing.T) {
 		return links
 	}
 	words := len(strings.Fields(v.Text("body")))
-	controls := len(visibleLinks()) + 2 // Two lists open on a click.
+	controls := len(visibleLinks()) + 3 // Two lists open on a click, and a button pauses the film.
 	t.Logf("%d words, %d links and lists", words, controls)
 	assert.LessOrEqual(t, words, 250)
 	assert.LessOrEqual(t, controls, 25)
@@ -55,6 +55,19 @@ func TestOpeningFilmShowsAWriteThatSurvives(t *testing.T) {
 	assert.Equal(t, sim.Acknowledged, write.Outcome)
 	assert.Equal(t, "x=1", read.Detail)
 	assert.Equal(t, "leader", last.Servers[read.Server-1].Role)
+}
+
+func TestOpeningFilmCanBePaused(t *testing.T) {
+	v := visit(t, serveHere(t))
+	const picture = "document.querySelector('#ring').innerHTML"
+
+	v.Click("#still")
+	v.value("window.paused = " + picture)
+	v.outlastTimers(1500) // No step is shown for longer.
+	assert.Equal(t, v.value("paused"), v.value(picture))
+
+	v.Click("#still")
+	v.Await(picture + " !== paused")
 }
 
 // The requests for films wait here, as they do on the static site while the core loads.

@@ -130,8 +130,8 @@ func TestTypingDoesNotRedrawTheNextPage(t *testing.T) {
 	v := visit(t, serveHere(t)+"#logs")
 	v.typeLogs("1 2\n1")
 	v.follow("#free/0/cluster+3")
-	v.click("#servers summary")
+	v.value("window.firstBand = document.querySelector('.band'), ''")
 	v.outlastTimers(400)
 	v.await()
-	assert.True(t, v.sees("#servers details[open]"), "a redraw has closed the menu")
+	assert.Equal(t, "true", v.value("String(firstBand.isConnected)"), "a redraw has replaced the server's band")
 }

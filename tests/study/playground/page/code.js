@@ -1,5 +1,5 @@
 // This file draws the pane that lists a step's events and shows the Go code behind the selected event.
-import { $, el, fill } from './dom.js'
+import { $, el, fill, update } from './dom.js'
 import { play, request, shownSteps, startsCluster } from './play.js'
 import { importance, mergedEvents, rich } from './words.js'
 
@@ -45,9 +45,11 @@ export function drawEvents(chosen) {
   const isKept = (e) => e.k !== 'rule' || importance(e) > 4 || e === mostImportant || isHighlighted(e)
   const events = all.length < 5 ? all : all.filter(isKept)
   const event = events[chosen] ?? events.find(isHighlighted) ?? mostImportant
-  fill('events', events.map((e, k) => el('li', {},
-    el('button', { 'data-event': k, 'aria-current': e === event && 'true', disabled: !e.src },
-      el('b', {}, e.who), ' ', rich(textOf(e))))))
+  // The mark moves separately, so that choosing an event replaces no button, and the focus stays.
+  $('events').querySelector('[aria-current]')?.removeAttribute('aria-current')
+  update('events', events.map((e, k) => el('li', {},
+    el('button', { 'data-event': k, disabled: !e.src }, el('b', {}, e.who), ' ', rich(textOf(e))))))
+  $('events').querySelector(`[data-event="${events.indexOf(event)}"]`)?.setAttribute('aria-current', 'true')
   reveal($('events'), $('events').querySelector('[aria-current]'))
   return event?.src ? event : mostImportant
 }

@@ -21,7 +21,8 @@ export function el(tag, attributes = {}, ...children) {
     ? document.createElementNS('http://www.w3.org/2000/svg', tag)
     : document.createElement(tag)
   for (const [key, value] of Object.entries(attributes)) {
-    if (value !== undefined && value !== false) element.setAttribute(key, value === true ? '' : value)
+    const text = key === 'aria-label' ? labeled(value) : value
+    if (value !== undefined && value !== false) element.setAttribute(key, value === true ? '' : text)
   }
   element.append(...children.flat(Infinity).filter((child) => child || child === 0).map(labeled))
   return element
@@ -29,6 +30,29 @@ export function el(tag, attributes = {}, ...children) {
 
 // fill replaces the children of the element with the given id. It omits falsy children.
 export const fill = (id, ...children) => $(id).replaceChildren(...children.flat(Infinity).filter(Boolean).map(labeled))
+
+// update is like fill, but keeps each child that has not changed. A screen reader announces whatever enters a live region,
+// so it would repeat the whole region after each redraw.
+export function update(id, ...children) {
+  const oldNodes = [...$(id).childNodes]
+  const newNodes = [...el('div', {}, children).childNodes]
+  newNodes.forEach((node, k) => {
+    if (!oldNodes[k]) $(id).append(node)
+    else if (!oldNodes[k].isEqualNode(node)) oldNodes[k].replaceWith(node)
+  })
+  for (const node of oldNodes.slice(newNodes.length)) node.remove()
+}
+
+// groupBy stands in for Object.groupBy, which Safari lacks before 17.4.
+export function groupBy(items, keyOf) {
+  const groups = {}
+  for (const item of items) {
+    const key = keyOf(item)
+    groups[key] ??= []
+    groups[key].push(item)
+  }
+  return groups
+}
 
 // termColor returns the CSS color of a term. Terms 0 and 1 are gray, and later terms cycle through six colors.
 export const termColor = (term) => `var(--term${term < 2 ? 1 : ((term - 2) % 6) + 2})`

@@ -1,5 +1,5 @@
 // This file draws the page "Your own logs". Package typedlogs reads the text and gives all answers.
-import { $, el, fill, useLabels } from './dom.js'
+import { $, el, fill, update, useLabels } from './dom.js'
 import { askAboutLogs, logsAddress } from './play.js'
 import { capitalize, listed } from './words.js'
 
@@ -29,9 +29,10 @@ function picture({ servers, first, fates = [] }) {
     const fate = fates.find(({ entries }) => entries.includes(`${index}@${term}`))
     return el('td', { class: fate?.verdict, title: fate?.text }, term)
   }
+  const button = (name, move, toggled) => el('button', { 'data-logs': toggled, 'data-of': name, 'aria-label': `${name}: ${move}` }, move)
   const row = ({ log, down, toggled }, k) => el('tr', { class: down && 'down' },
     el('th', { scope: 'row' }, `n${k + 1}`), indexes.map((index) => cell(index, log[index - 1])),
-    el('td', {}, el('button', { 'data-logs': toggled, 'data-of': `n${k + 1}` }, down ? 'restart' : 'crash')))
+    el('td', {}, button(`n${k + 1}`, down ? 'restart' : 'crash', toggled)))
   return [el('tr', {}, ['index', ...indexes].map((index) => el('th', { scope: 'col' }, index))), servers.map(row)]
 }
 
@@ -59,7 +60,7 @@ function drawAnswer(answer) {
   fill('terms', events.map((event) => el('li', {}, el('b', {}, `Term ${event.term}. `), event.text)))
   $('history').hidden = events.length === 0
   fill('assumed-term', `${term}`)
-  fill('winners', el('b', {}, listed(winners) || 'No server', ' can win. '),
+  update('winners', el('b', {}, listed(winners) || 'No server', ' can win. '),
     `It takes ${quorum} of ${servers.length} votes, however many servers are down. `)
   fill('candidates', elections.map(claim))
   fill('fates', fates?.map(claim) ?? el('li', {}, 'These logs have no entries.'))
@@ -74,8 +75,8 @@ export async function answerLogs() {
   if ($('logs').hidden || location.hash !== hash) return // The user has left meanwhile.
   history.replaceState(null, '', logsAddress(text))
   useLabels(answer.servers)
-  fill('mistake', answer.mistake && `${capitalize(answer.mistake)}.`)
-  fill('notes', answer.notes?.join(' '))
+  update('mistake', answer.mistake && `${capitalize(answer.mistake)}.`)
+  update('notes', answer.notes?.join(' '))
   $('typed').ariaInvalid = Boolean(answer.mistake)
   $('answers').hidden = $('figure').hidden = Boolean(answer.mistake)
   if (!answer.mistake) drawAnswer(answer)

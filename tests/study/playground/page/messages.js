@@ -50,6 +50,12 @@ export function drawMessages(inFlight, positions, phase, expected) {
   }))
 }
 
+// drawHalo draws the invisible area in which a finger hits a message. The area lies above the links, so that a near miss cuts
+// no link, and below everything else.
+export function drawHalo(drawnPacket) {
+  return el('circle', { class: 'halo', r: 15, transform: drawnPacket.getAttribute('transform'), 'data-inspect': drawnPacket.dataset.inspect })
+}
+
 // drawLosses draws, for each link, the first message that was lost in a step. A message for a server
 // that is down is drawn near that server, where the replies to its sender do not cover it.
 export function drawLosses({ events, servers }, positions) {

@@ -22,12 +22,23 @@ export function serverMoves(number, nextCommand) {
   const commandOf = (move) => (move.cmd === `${nextCommand} noticed` ? nextCommand : move.cmd)
   const button = (move) => el('button', {
     class: commandOf(move) === nextCommand && 'expected', 'data-cmd': commandOf(move), 'data-of': `n${number}`,
-    style: hasColumn(move) && `grid-column:${columns[nameOf(move)]}`,
+    'aria-label': `n${number}: ${move.label}`, style: hasColumn(move) && `grid-column:${columns[nameOf(move)]}`,
   }, move.label)
   const inMenu = moves.filter((move) => !hasColumn(move))
+  // The clock redraws the servers at each event, which must not close a menu.
+  const isOpen = Boolean(document.querySelector(`details[open] > [data-menu=n${number}]`))
+  const summary = el('summary', { 'aria-label': `n${number}: more`, title: 'more', 'data-menu': `n${number}` }, '⋯')
   return el('div', { class: 'actions' }, moves.filter(hasColumn).map(button),
-    inMenu.length > 0 && el('details', {},
-      el('summary', { 'aria-label': 'more', title: 'more' }, '⋯'), el('div', {}, inMenu.map(button))))
+    inMenu.length > 0 && el('details', { open: isOpen }, summary, el('div', {}, inMenu.map(button))))
+}
+
+// closeMenus closes the servers' menus, except for a menu that contains the given element.
+export function closeMenus({ except = null } = {}) {
+  for (const menu of document.querySelectorAll('#servers details[open]')) {
+    if (menu.contains(except)) continue
+    if (menu.contains(document.activeElement)) menu.querySelector('summary').focus({ preventScroll: true })
+    menu.open = false
+  }
 }
 
 // movesSwitch returns a button that shows or hides the moves in a scenario.

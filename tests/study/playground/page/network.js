@@ -4,10 +4,9 @@
 import { drawClients } from './clients.js'
 import { longestTimeoutTicks, tickMillis } from './clock.js'
 import { $, el, fill, termColor } from './dom.js'
-import { angleOf, between, ringPositions } from './geometry.js'
-import { drawLosses, drawMessages } from './messages.js'
+import { angleOf, between, distance, ringPositions } from './geometry.js'
+import { drawHalo, drawLosses, drawMessages } from './messages.js'
 import { isRecording, isShown, isUp, isWatching, narratedStep, play, stepBefore } from './play.js'
-import { currentVisit } from './visit.js'
 import { roleName } from './words.js'
 
 // positions holds the center of each server, in the coordinates of the SVG.
@@ -19,7 +18,8 @@ export function drawNetwork() {
   positions = ringPositions(servers)
   const isCut = (a, b) => cuts.some(([from, to]) => from === a && to === b)
   const links = servers.flatMap((_, b) => servers.slice(0, b).map((_, a) => drawLink(a + 1, b + 1, isCut)))
-  fill('ring', links, drawClients(step, stepBefore(), positions), servers.map(drawNode), el('g', { id: 'timers' }), servers.map(drawValue),
+  fill('ring', links, el('g', { id: 'halos' }), drawClients(step, stepBefore(), positions),
+    servers.map(drawNode), el('g', { id: 'timers' }), servers.map(drawValue),
     play.mode === 'manual' && drawLosses(play.film.steps[narratedStep()], positions),
     el('g', { id: 'motion' }), el('path', { id: 'knife' }))
 }
@@ -30,7 +30,9 @@ export function drawMotion(phase, next) {
   const { servers, way: inFlight } = play.film.steps[play.at]
   const drawTimer = doesTimePass() ? runningTimers(phase) : scriptedTimers(next)
   fill('timers', servers.map((server, k) => server.timer && drawTimer(server, positions[k])))
-  fill('motion', drawMessages(inFlight, positions, phase, next.messages))
+  const packets = drawMessages(inFlight, positions, phase, next.messages)
+  fill('motion', packets)
+  fill('halos', packets.map(drawHalo))
 }
 
 // doesTimePass reports whether the timers count down, as in Play and in a recording with the command run.
@@ -93,41 +95,34 @@ function drawLink(a, b, isCut) {
   const line = { x1: from.x, y1: from.y, x2: to.x, y2: to.y }
   const words = `${cut ? 'restore' : 'cut'} the link n${a} – n${b}`
   const command = `${cut ? 'reconnect' : 'cut'} n${a} n${b}`
-  const asButton = isWatching() ? {} : { role: 'button', tabindex: 0, 'aria-label': words, 'data-cmd': command, 'data-of': `n${a} n${b}` }
-  return el('g', { class: cut ? 'link cut' : 'link', ...asButton },
+  const [sender, receiver] = isCut(a, b) ? [a, b] : [b, a]
+  const state = isOneWay ? `the link from n${sender} to n${receiver} is cut` : `the link n${a} – n${b} is cut`
+  const asImage = cut && { role: 'img', 'aria-label': state }
+  const asButton = { role: 'button', tabindex: 0, 'aria-label': words, 'data-cmd': command, 'data-of': `n${a} n${b}` }
+  return el('g', { class: cut ? 'link cut' : 'link', ...(isWatching() ? asImage : asButton) },
     !isWatching() && el('title', {}, words), el('line', { ...line, class: 'reach' }), el('line', line),
     cut && el('text', { ...between(from, to, isOneWay ? 0.36 : 0.5), dy: '.36em', style: isOneWay && `rotate:${direction}rad` }, isOneWay ? '➜' : '✕'))
 }
 
-// partitionCommand returns the command that partitions the cluster along the line through a and b. It
+// The functions below take the ends of a drag as points in the window, because the picture may move during the drag.
+
+const inPicture = ({ x, y }) => new DOMPoint(x, y).matrixTransform($('ring').getScreenCTM().inverse())
+
+// isLongDrag reports whether a drag is long enough to show its direction.
+export const isLongDrag = (start, end) => distance(inPicture(start), inPicture(end)) > 30
+
+// drawKnife draws the line between the two ends of a drag. An empty list erases the line.
+export function drawKnife(ends) {
+  const [a, b] = ends.map(inPicture)
+  if (a) $('knife').setAttribute('d', `M${a.x} ${a.y}L${b.x} ${b.y}`)
+  else $('knife')?.removeAttribute('d')
+}
+
+// partitionCommand returns the command that partitions the cluster along the line of a drag. It
 // returns '' if all servers are on the same side of the line.
-function partitionCommand(a, b) {
+export function partitionCommand(start, end) {
+  const [a, b] = [start, end].map(inPicture)
   const isLeft = (p) => (b.x - a.x) * (p.y - a.y) > (b.y - a.y) * (p.x - a.x)
   const names = (left) => positions.flatMap((p, k) => (isLeft(p) === left ? [`n${k + 1}`] : [])).join(' ')
   return names(true) && names(false) && `cut ${names(true)} | ${names(false)}`
-}
-
-// listenForCuts calls execute with a partition command whenever the user drags across the picture
-// along a line that splits the servers into two groups. A finger does not cut, because its swipe scrolls.
-export function listenForCuts(execute) {
-  const box = $('ring')
-  let start
-  let visit
-  const point = (event) => new DOMPoint(event.clientX, event.clientY).matrixTransform(box.getScreenCTM().inverse())
-  const isLong = (end) => start && !visit.isOver && Math.hypot(end.x - start.x, end.y - start.y) > 30
-  box.addEventListener('pointerdown', (event) => {
-    start = event.pointerType !== 'touch' && !isWatching() && point(event)
-    visit = currentVisit()
-  })
-  box.addEventListener('pointermove', (event) => {
-    const end = point(event)
-    if (!isLong(end)) return
-    $('knife').setAttribute('d', `M${start.x} ${start.y}L${end.x} ${end.y}`)
-  })
-  addEventListener('pointerup', (event) => {
-    const command = isLong(point(event)) && partitionCommand(start, point(event))
-    start = null
-    $('knife')?.removeAttribute('d')
-    if (command) execute(command)
-  })
 }

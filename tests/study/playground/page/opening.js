@@ -6,6 +6,13 @@ import { lastStep, play, request } from './play.js'
 
 const reducedMotion = matchMedia('(prefers-reduced-motion: reduce)')
 
+let isPaused = false
+
+export function toggleOpening() {
+  isPaused = !isPaused
+  $('still').textContent = isPaused ? 'Play the film' : 'Pause the film'
+}
+
 // millisOf returns how long a step is shown. The film waits for the reader of a new text, and hurries while the
 // network is empty.
 function millisOf({ note, way: inFlight }) {
@@ -19,22 +26,31 @@ function show(at) {
   fill('subtitle', play.film.steps.findLast((step, k) => k <= at && step.note).note)
 }
 
+// advance draws the current step after it has played for some time, or else the next step. It returns the time of the drawn step.
+function advance(millis) {
+  const { steps } = play.film
+  if (millis >= millisOf(steps[play.at])) {
+    show((play.at + 1) % steps.length)
+    millis = 0
+  }
+  const step = steps[play.at]
+  const doesTickFollow = steps[play.at + 1]?.clock > step.clock
+  drawMotion(doesTickFollow ? millis / millisOf(step) : 0, { messages: new Set() })
+  return millis
+}
+
 // playOpening repeats the film until the user leaves the start page. With reduced motion, it shows only the last step.
 export async function playOpening() {
   const film = await (await request('opening.json')).json()
   Object.assign(play, { film, source: {}, mode: 'paused', inspected: null })
   $('opening').replaceChildren($('ring'))
   show(reducedMotion.matches ? lastStep() : 0)
-  let shownSince = performance.now()
+  let shownMillis = 0 // how long the current step has played
+  let previous = performance.now()
   requestAnimationFrame(function frame(now) {
     if (play.film !== film || location.hash.length > 1 || reducedMotion.matches) return
-    if (now - shownSince >= millisOf(film.steps[play.at])) {
-      show((play.at + 1) % film.steps.length)
-      shownSince = now
-    }
-    const step = film.steps[play.at]
-    const doesTickFollow = film.steps[play.at + 1]?.clock > step.clock
-    drawMotion(doesTickFollow ? Math.max(now - shownSince, 0) / millisOf(step) : 0, { messages: new Set() })
+    if (!isPaused) shownMillis = advance(shownMillis + Math.max(now - previous, 0))
+    previous = now
     requestAnimationFrame(frame)
   })
 }

@@ -1,6 +1,6 @@
 // This file draws the list of questions, which also has the changes, the lessons and the other scenarios. The file
 // questions.txt holds the questions and all search words.
-import { $, el, fill } from './dom.js'
+import { $, el, fill, groupBy, update } from './dom.js'
 import { loadChanges, play, request } from './play.js'
 import { closingPage } from './properties.js'
 import { newSearch } from './search.js'
@@ -78,11 +78,11 @@ function topicSection([topic, group]) {
 // drawQuestions lists the best matches for the search box, or all items by topic until the box has a word to search for.
 export function drawQuestions() {
   const result = search($('search').value)
-  if (!result) fill('matches', Object.entries(Object.groupBy(items, (item) => item.topic)).map(topicSection))
+  if (!result) fill('matches', Object.entries(groupBy(items, (item) => item.topic)).map(topicSection))
   else if (result.fits) fill('matches', el('h2', {}, 'Best matches'), list(result.matches))
   else fill('matches', result.matches.length > 0 && [el('h2', {}, 'With only some of these words'), list(result.matches.slice(0, 3))])
   $('matches').classList.toggle('ranked', Boolean(result))
-  fill('no-match', result && !result.fits && 'Nothing fits these words. Try others, or see below.')
+  update('no-match', result && !result.fits && 'Nothing fits these words. Try others, or see below.')
 }
 
 // showChange scrolls to the named change, and gives it the keyboard's focus. It ends a search that hides the change.

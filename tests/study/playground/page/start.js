@@ -1,6 +1,6 @@
 // This file draws the start page, which lists the lessons and puzzles. It also stores which of them
 // the user has finished.
-import { $, el, fill } from './dom.js'
+import { $, el, fill, groupBy } from './dom.js'
 import { thumbnail } from './lanes.js'
 import { runScript } from './play.js'
 import { closingPage } from './properties.js'
@@ -38,7 +38,7 @@ export function drawStart(scripts, puzzles) {
   const finished = loadSet('finished')
   const isDone = (script) => finished.has(addressOf(script))
   const link = (href, text, title) => el('a', { href, title }, text, checkMark(href))
-  const { lessons, elections = [] } = Object.groupBy(scripts, (s) => s.chapter)
+  const { lessons, elections = [] } = groupBy(scripts, (s) => s.chapter)
   const next = lessons.find((s) => !isDone(s)) ?? closingPage
   $('begin').href = next.href ?? addressOf(next)
   $('begin').textContent = finished.size ? `Continue: ${next.title} →` : 'Start the first lesson →'

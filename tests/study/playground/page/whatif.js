@@ -34,9 +34,10 @@ export function changeCard(change) {
   const prediction = predictions.get(change.name)
   const button = (answer) => el('button', {
     'data-predict': `${change.name}/${answer}`, 'aria-pressed': String(answer === prediction), disabled: Boolean(prediction),
+    'aria-describedby': `question-${change.name}`,
   }, answer)
   return el('li', { id: `change-${change.name}`, class: 'is-change', tabindex: -1 },
-    el('small', {}, 'what if…?'), el('a', { href: `#what-if/${change.name}` }, change.change),
+    el('small', {}, 'what if…?'), el('a', { id: `question-${change.name}`, href: `#what-if/${change.name}` }, change.change),
     el('p', { class: 'choices' }, 'Predict:', answers.map(button)),
     prediction && resolution(change))
 }

@@ -1,0 +1,137 @@
+package main
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// This file tests that only a deliberate gesture makes a move. The random plays of guide_test.go test that looking makes none.
+
+const electedLeader = "#free/2/cluster+5/timeout+n1/settle"
+
+// script returns the commands of the play.
+func (v visitor) script() (commands []string) {
+	v.t.Helper()
+	v.Read("import('./play.js').then(({ play }) => play.film.steps.map((step) => step.cmd))", &commands)
+	return commands
+}
+
+// movesOf returns the commands that a gesture adds to the script.
+func (v visitor) movesOf(gesture func()) []string {
+	v.t.Helper()
+	before := v.script()
+	gesture()
+	v.await()
+	return v.script()[len(before):]
+}
+
+// tap touches a point, and returns once the browser has turned that into a click.
+func (v visitor) tap(x, y float64) {
+	v.t.Helper()
+	v.value("window.isTapped = false, addEventListener('click', () => { isTapped = true }, { once: true }), ''")
+	v.Tap(x, y)
+	v.Await("isTapped")
+	v.await()
+}
+
+func TestUnfinishedGesturesMakeNoMove(t *testing.T) {
+	v := visit(t, serveHere(t)+electedLeader)
+	ring := v.Find("#ring")
+	x, y := ring.Centre()
+	left := ring.X + 5
+	for name, gesture := range map[string]func(){
+		"a drag with the right button": func() {
+			v.BeginDrag("right", x, y, left, y)
+			v.EndDrag("right", left, y)
+		},
+		"Escape during a drag": func() {
+			v.BeginDrag("left", x, y, left, y)
+			v.Press("Escape")
+			v.EndDrag("left", left, y)
+		},
+		"a release outside the window": func() { v.Drag(x, y, -40, y) },
+		"a press during which the picture moves": func() {
+			v.BeginDrag("left", left, y, left, y)
+			v.value("document.querySelector('#ring').style.translate = '200px', ''")
+			v.EndDrag("left", left, y)
+			v.value("document.querySelector('#ring').style.translate = '', ''")
+		},
+		"Shift with an arrow": func() { v.Press("Shift+ArrowRight") },
+		// The browser sends no click for such a finger.
+		"a finger that stops a scrolling page": func() {
+			const touch = "document.querySelector('#on').dispatchEvent(new PointerEvent(%q, { bubbles: true, pointerType: 'touch', isPrimary: true }))"
+			v.Read(fmt.Sprintf(touch, "pointerdown"), new(bool))
+			v.Read(fmt.Sprintf(touch, "pointerup"), new(bool))
+		},
+	} {
+		assert.Empty(t, v.movesOf(gesture), name)
+	}
+	assert.Len(t, v.movesOf(func() { v.Drag(x, y, left, y) }), 1, "the same drag cuts if it is finished")
+}
+
+func TestDoubleClickRepeatsAMoveButDoesNotUndoIt(t *testing.T) {
+	address := serveHere(t)
+	for name, c := range map[string]struct {
+		first, second string // The second half lands on the button that has replaced the first.
+		wantMoves     int
+	}{
+		"crash":     {"[data-cmd='crash n1']", "[data-cmd^='start n1']", 1},
+		"partition": {"#common [data-cmd^=cut]", "#common [data-cmd=reconnect]", 1},
+		"a link":    {".link", ".link.cut", 1},
+		"write":     {"#common [data-cmd^=set]", "#common [data-cmd^=set]", 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			v := visit(t, address+electedLeader)
+
+			moves := v.movesOf(func() {
+				v.click(c.first)
+				v.EndDoubleClick(c.second)
+			})
+
+			assert.Len(t, moves, c.wantMoves)
+		})
+	}
+}
+
+func TestDoubleClickOnNextCountsTwice(t *testing.T) {
+	v := visit(t, serveHere(t)+"#free/0/cluster+3/crash+n1/crash+n2/crash+n3")
+
+	v.click("#on")
+	v.EndDoubleClick("#on")
+	v.await()
+
+	assert.Equal(t, "2 / 3", v.Text("#count"))
+}
+
+func TestFingerThatNarrowlyMissesAMessageInspectsIt(t *testing.T) {
+	v := visit(t, serveHere(t)+"#free/1/cluster+5/timeout+n1")
+	v.Resize(390, 664)
+	v.UseFinger()
+	x, y := v.Find(".packet[aria-label$='to n2'] path").Centre()
+	toX, toY := v.Find("[data-inspect=n2]").Centre()
+
+	moves := v.movesOf(func() { v.tap(x+(toX-x)/4, y+(toY-y)/4) })
+
+	assert.Empty(t, moves)
+	assert.Contains(t, v.Text("#telling"), "RequestVote from n1 to n2")
+}
+
+func TestMenuStaysOpenUntilAMoveIsChosen(t *testing.T) {
+	v := visit(t, serveHere(t)+"#run/0/cluster+5+random-timeouts")
+	v.Resize(390, 664)
+	v.UseFinger()
+	v.Await("document.querySelector('#servers .actions > button') === null") // A phone has all moves in the menus.
+	v.value("document.querySelector('[data-menu=n2]').scrollIntoView({ block: 'center' }), ''")
+	v.tap(v.Find("[data-menu=n2]").Centre())
+
+	v.Press("ArrowRight") // The clock runs to the next event.
+	v.await()
+	require.True(t, v.sees("details[open] [data-menu=n2]"))
+	moves := v.movesOf(func() { v.tap(v.Find("[data-cmd='crash n2']").Centre()) })
+
+	assert.Equal(t, []string{"crash n2"}, moves)
+	assert.False(t, v.sees("#servers details[open]"))
+}

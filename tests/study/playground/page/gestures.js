@@ -1,0 +1,144 @@
+// This file decides what a press of the mouse, a finger or a key means. Only a deliberate gesture may make a move, although
+// hands shake, and the page may change under a pointer that stands still. main.js carries out the actions.
+import { $ } from './dom.js'
+import { closeMenus } from './moves.js'
+import { drawKnife, isLongDrag, partitionCommand } from './network.js'
+import { isWatching, play } from './play.js'
+import { currentVisit } from './visit.js'
+
+const controls = 'a, summary, button, [data-cmd], [data-go], [data-inspect]'
+
+// A mouse may slip by this many pixels during a click.
+const slipPixels = 15
+
+// actions maps the name of a control's data attribute to its handler (see main.js).
+let actions
+
+// press is the press that is under way, or null. It has its pointerdown event, its control, if any, and its visit. A redraw
+// may replace a control before the release, and the browser then sends it no click. So a press remembers its control.
+let press = null
+
+// lastMeaning is what the previous press has meant, and isStray is set if the latest press must be ignored.
+let lastMeaning
+let isStray = false
+
+// activate calls the handler of a control. The browser itself handles links and menus.
+function activate(control) {
+  const name = control && !control.disabled && Object.keys(actions).find((key) => key in control.dataset)
+  if (!name) return
+  closeMenus()
+  actions[name](control.dataset[name])
+}
+
+function onPointerDown(event) {
+  const isSecondFinger = event.pointerType === 'touch' && !event.isPrimary
+  const control = event.target.closest(controls)
+  // A finger does not cut, because its swipe scrolls.
+  const mayCut = event.pointerType !== 'touch' && $('ring').contains(event.target) && !isWatching()
+  dropPress()
+  if (event.button === 0 && !isSecondFinger) press = { event, control, mayCut, visit: currentVisit() }
+  // The clock stops at the press, because the message might arrive before the release.
+  if (play.mode === 'running' && control?.matches('.packet, .halo')) actions.pause()
+  closeMenus({ except: event.target })
+}
+
+// meaningOf returns what a control is for, such as "crash" or "write", but not the value that it would write.
+const meaningOf = (control) => control?.dataset.inspect ?? control?.textContent.split(' ')[0]
+
+// The second half of a double click may repeat the first, but must not do anything else: "crash" has become "start" by
+// then. Only mouse events count the clicks, and the browser sends them for taps too.
+function onMouseDown(event) {
+  const meaning = meaningOf(press?.control)
+  isStray = event.detail > 1 && meaning !== lastMeaning
+  lastMeaning = meaning
+  if (isStray) dropPress()
+}
+
+const isCut = (end) => press?.mayCut && !press.visit.isOver && isLongDrag(press.event, end)
+
+function onPointerMove(event) {
+  drawKnife(isCut(event) ? [press.event, event] : [])
+}
+
+function onPointerUp(event) {
+  // Only the browser can tell a tap from a finger that stops a scrolling page, so a finger waits for the click.
+  if (!press || event.pointerType === 'touch') return
+  const isInWindow = document.elementFromPoint(event.x, event.y) !== null
+  const slip = Math.hypot(event.x - press.event.x, event.y - press.event.y)
+  if (isCut(event) && isInWindow) actions.cut(partitionCommand(press.event, event))
+  else if (slip < slipPixels) completePress()
+  dropPress()
+}
+
+function onClick(event) {
+  const isFromKeyboard = event.detail === 0 // That includes a click by a screen reader or by code.
+  if (isFromKeyboard) activate(event.target.closest(controls))
+  else if (isStray) event.preventDefault()
+  else if (press) completePress()
+  dropPress()
+}
+
+function completePress() {
+  if (press.visit.isOver) return
+  activate(press.control)
+  // After a click, the space bar must pause the servers, and not press the clicked button again.
+  if (play.mode !== 'manual' && press.control?.matches('[data-cmd], [data-go]')) $('toggle').focus({ preventScroll: true })
+}
+
+function dropPress() {
+  press = null
+  drawKnife([])
+}
+
+// navigationKeys maps a key to the data-go value of the button that it stands for.
+const navigationKeys = { ArrowRight: 'on', ' ': 'on', ArrowLeft: 'back', Home: 'first' }
+
+// visitOfKey is the visit in which the last key went down. A key that is held does not repeat on the next page.
+let visitOfKey = currentVisit()
+
+function onKeyDown(event) {
+  if (!event.repeat) visitOfKey = currentVisit()
+  if ($('stage').hidden || $('test').open || event.ctrlKey || event.metaKey || event.altKey) return
+  if (event.repeat && visitOfKey.isOver) {
+    event.preventDefault() // Otherwise Enter would press the focused button.
+    return
+  }
+  const { key, target } = event
+  const isSpaceOnControl = key === ' ' && target.matches('button, summary, a')
+  // With Shift, the navigation keys select text or scroll.
+  const navigates = key in navigationKeys && !event.shiftKey && !isSpaceOnControl
+  if (target.matches('[role=button]') && (key === 'Enter' || key === ' ')) {
+    // The links, messages and servers in the picture act as buttons, but they are SVG elements, so the browser
+    // does not activate them on Enter or Space.
+    event.preventDefault()
+    activate(target)
+  } else if (key === 'Escape') {
+    dropPress()
+    closeMenus()
+    if (play.inspected) actions.inspect('')
+  } else if (navigates && key === ' ' && play.mode !== 'manual') {
+    event.preventDefault()
+    actions.toggle()
+  } else if (navigates && target !== $('speed')) {
+    event.preventDefault()
+    actions.go(navigationKeys[key])
+  } else if (/^[1-9]$/.test(key)) {
+    // A digit focuses the first button of the server with that number.
+    document.querySelector(`#servers .band:nth-child(${key}) button`)?.focus()
+  } else {
+    // The letters a to f choose an answer to the current question.
+    document.querySelector(`[data-answer="${'abcdef'.indexOf(key)}"]`)?.click()
+  }
+}
+
+export function listenForGestures(handlers) {
+  actions = handlers
+  addEventListener('pointerdown', onPointerDown)
+  addEventListener('mousedown', onMouseDown)
+  addEventListener('pointermove', onPointerMove)
+  addEventListener('pointerup', onPointerUp)
+  addEventListener('click', onClick)
+  addEventListener('keydown', onKeyDown)
+  // In these cases, the page never sees the release.
+  for (const type of ['pointercancel', 'contextmenu', 'blur']) addEventListener(type, dropPress)
+}
