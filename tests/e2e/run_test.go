@@ -169,3 +169,44 @@ func TestMakeRunShowsOnlyRealProblemsWhileItStops(t *testing.T) {
 	assert.Equal(t, 3, strings.Count(screen.String(), "WARN snapshot not written"), screen.String())
 	assert.Equal(t, 3, strings.Count(screen.String(), "ERROR cannot write the log"), screen.String())
 }
+
+// startStuckNodes runs the script of make run on a terminal. Its nodes ignore SIGTERM, as in an endless loop.
+func startStuckNodes(t *testing.T) (cmd *exec.Cmd, terminal *os.File, screen *testkit.Buffer) {
+	cmd = runScript(t, `trap : INT; "$@"; read`) // This shell keeps the terminal open.
+	stuckNode := strings.Replace(fakeNode, `; rm "$2/LOCK"`, "", 1)
+	stuckNode = strings.Replace(stuckNode, "while [", `exec 7<"$2/LOCK"; while [`, 1) // make stop looks for the open file.
+	require.NoError(t, os.WriteFile(filepath.Join(cmd.Dir, "node"), []byte(stuckNode), 0o700))
+	terminal, screen = startOnTerminal(t, cmd)
+	awaitFakeNodes(t, cmd, 3)
+	return cmd, terminal, screen
+}
+
+func TestSecondCtrlCKillsTheNodesOfMakeRun(t *testing.T) {
+	if signal.Ignored(os.Interrupt) {
+		t.Skip("a background job ignores Ctrl-C")
+	}
+	_, terminal, screen := startStuckNodes(t)
+	pressCtrlC := func(until string) {
+		_, err := terminal.WriteString("\x03")
+		require.NoError(t, err)
+		testkit.Eventually(t, "the screen says "+until, func() bool { return strings.Contains(screen.String(), until) })
+	}
+
+	pressCtrlC("Press Ctrl-C again")
+	pressCtrlC("The nodes have stopped")
+}
+
+func TestMakeStopNamesEveryProcessThatRemains(t *testing.T) {
+	if testing.Short() {
+		t.Skip("needs /proc or lsof to find the nodes")
+	}
+	run, _, _ := startStuckNodes(t)
+	stop := exec.Command("bash", scriptPath(t, "stop.sh"))
+	stop.Dir = run.Dir
+	stop.Env = append(os.Environ(), "SECONDS=60") // bash then believes that it has waited long enough.
+
+	out, err := stop.CombinedOutput()
+
+	assert.Error(t, err)
+	assert.Regexp(t, `kill -9( \d+){4}\n$`, string(out), "three nodes and their script")
+}

@@ -27,9 +27,15 @@ for pid in $run $nodes; do
 		kill -CONT "$pid" 2>/dev/null || true # A frozen node must run to handle the signal.
 	fi
 done
-for pid in $nodes $run; do
-	while is_running "$pid"; do
-		((SECONDS < 60)) || { echo "process $pid does not stop; end it with: kill -9 $pid" >&2; exit 1; }
-		sleep 0.1
+
+# remaining prints the processes that still run.
+remaining() {
+	for pid in $nodes $run; do
+		if is_running "$pid"; then printf ' %s' "$pid"; fi
 	done
+}
+
+while pids=$(remaining) && [ "$pids" ]; do
+	((SECONDS < 60)) || { echo "these processes do not stop; end them with: kill -9$pids" >&2; exit 1; }
+	sleep 0.1
 done
