@@ -48,12 +48,17 @@ func (c *campaign) run() {
 }
 
 func (c *campaign) work() {
+	var w watchdog
+	done := make(chan struct{})
+	defer close(done)
+	go c.watch(&w, done)
 	for {
 		seed, ok := c.takeSeed()
 		if !ok {
 			return
 		}
-		c.add(Run(Options{Seed: seed}))
+		w.seed.Store(seed)
+		c.add(Run(Options{Seed: seed, onEvent: func() { w.events.Add(1) }}))
 	}
 }
 

@@ -23,6 +23,8 @@ type Options struct {
 	Trace  io.Writer // where to print the events, or nil
 	All    bool      // whether to print messages and disk writes too
 	Record bool      // whether to record the run as a script
+
+	onEvent func() // called before each event, or nil
 }
 
 // Result describes a finished run.
@@ -215,6 +217,9 @@ func (w *world) runNextEvent() {
 		}
 	}
 	w.events++
+	if w.options.onEvent != nil {
+		w.options.onEvent()
+	}
 	e.run()
 }
 
