@@ -5,6 +5,8 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -76,4 +78,51 @@ func TestMakeCallsTheCourseAfterExercisesWereDeleted(t *testing.T) {
 
 		assert.Regexp(t, "^run ./tests/study/learn ", readFile(t, filepath.Join(cmd.Dir, "calls")), target)
 	}
+}
+
+// makeInCourse is like makeWithStub, in a folder where the course has begun. The stub records its calls in the file calls.
+func makeInCourse(t *testing.T, goScript string, args ...string) *exec.Cmd {
+	cmd := makeWithStub(t, `echo "$@" >>calls; `+goScript, args...)
+	require.NoError(t, os.Mkdir(filepath.Join(cmd.Dir, "raft"), 0o700))
+	testkit.WriteFile(t, filepath.Join(cmd.Dir, "raft/exercises.go"), "package raft\n")
+	testkit.WriteFile(t, filepath.Join(cmd.Dir, "calls"), "")
+	return cmd
+}
+
+// The stub fails, as the course does at an empty exercise.
+func TestEachTargetStopsAtAnEmptyExerciseOrIsExempt(t *testing.T) {
+	exempt := []string{
+		"playground", "site", "learn", "mutant", "mutants", // These hide the student's functions from the compiler.
+		"lab", "stop", "clean", "clean-data", "help", "welcome", // These build no Raft of this checkout.
+	}
+	targets := regexp.MustCompile(`(?m)^([a-z-]+):`).FindAllStringSubmatch(readFile(t, "../../Makefile"), -1)
+	require.NotEmpty(t, targets)
+	for _, match := range targets {
+		target := match[1]
+		cmd := makeInCourse(t, "exit 1", target)
+		const check = "run ./tests/study/learn -ready\n"
+
+		_ = cmd.Run() // The calls show how far make has come.
+
+		calls := readFile(t, filepath.Join(cmd.Dir, "calls"))
+		if slices.Contains(exempt, target) {
+			assert.NotContains(t, calls, check, "make %s must work beside an empty exercise", target)
+		} else {
+			assert.Equal(t, check, calls, "make %s needs the prerequisite whose-code, or an exemption", target)
+		}
+	}
+}
+
+func TestOnlyAFailingVerdictNamesTheChangedCode(t *testing.T) {
+	const changes = "run ./tests/study/learn -changes"
+	for _, target := range []string{"sim", "explore", "partition"} {
+		failing := makeInCourse(t, `[ "$2" = ./tests/study/learn ]`, target)
+
+		assert.Error(t, failing.Run(), target)
+
+		assert.Contains(t, readFile(t, filepath.Join(failing.Dir, "calls")), changes, target)
+	}
+	passing := makeInCourse(t, "exit 0", "sim")
+	mustRun(t, passing)
+	assert.NotContains(t, readFile(t, filepath.Join(passing.Dir, "calls")), changes)
 }

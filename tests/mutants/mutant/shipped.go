@@ -43,14 +43,24 @@ func Shipped(text string) string { return disabled.ReplaceAllString(text, "${1}$
 // forgotten edit there changes the verdicts of the course, and the lessons. Without git, it returns no files.
 //
 // If HEAD lacks the core, as when a download is staged but not committed, the staged files count as the shipped code.
-func EditedFiles() (files []string) {
+func EditedFiles() []string {
+	return editedAmong("raft/*.go", "kvstore/*.go", ":!raft/node", ":!kvstore/cluster")
+}
+
+// EditedFilesOfServer is like EditedFiles, but covers all code of a node, as the mutants do.
+func EditedFilesOfServer() []string {
+	return editedAmong("raft/*.go", "kvstore/*.go", "rpc/*.go", "httpapi/*.go", "cmd/dbdb/*.go")
+}
+
+// editedAmong returns the edited files that git's path patterns select.
+func editedAmong(patterns ...string) (files []string) {
 	revision, selection := "HEAD", "HEAD"
 	if !isCoreCommitted() {
 		revision = ""                 // Without a revision, git reads its index.
 		selection = "--diff-filter=a" // After git add -N, the index has a file's name but no text to compare.
 	}
-	diff := exec.Command("git", "diff", "--name-only", "--relative", selection, "--",
-		"raft/*.go", "kvstore/*.go", ":!raft/node", ":!kvstore/cluster", ":!*_test.go", ":!*/"+StudentFile)
+	diff := exec.Command("git", "diff", "--name-only", "--relative", selection, "--", ":!*_test.go", ":!*/"+StudentFile)
+	diff.Args = append(diff.Args, patterns...)
 	paths, _ := diff.Output()
 	for _, path := range strings.Fields(string(paths)) {
 		original, _ := exec.Command("git", "show", revision+":./"+path).Output()

@@ -48,6 +48,7 @@
 //   - terminal.go: the loop that waits for a key or a save.
 //   - session.go: choosing and beginning an exercise.
 //   - verdict.go: the response to a save.
+//   - changes.go: what the Makefile and RESTORE=1 say about code that differs from the shipped code.
 //   - keys.go: the response to a key.
 //   - finish.go: the end of a chapter.
 //   - playground.go: starting the playground.

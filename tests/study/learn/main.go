@@ -13,6 +13,7 @@ import (
 
 	"dbdb/tests/mutants/mutant"
 	"dbdb/tests/study/learn/course"
+	"dbdb/tests/study/learn/display"
 	"dbdb/tests/study/learn/grade"
 	"dbdb/tests/study/learn/judge"
 	"dbdb/tests/study/learn/workbook"
@@ -25,7 +26,7 @@ var courseFiles embed.FS
 var raftCourse = course.MustLoad(courseFiles)
 
 type options struct {
-	check, grade, restore, own, ready bool
+	check, grade, restore, own, ready, changes bool
 
 	rule string // the value of RULE=
 }
@@ -36,7 +37,8 @@ func main() {
 	flag.BoolVar(&o.grade, "grade", false, "as -check, but also fail unwritten exercises, and print JSON")
 	flag.BoolVar(&o.restore, "restore", false, "restore the shipped code, and keep the solutions")
 	flag.BoolVar(&o.own, "own", false, "print yes if the code has a student's solution")
-	flag.BoolVar(&o.ready, "ready", false, "fail if a function is still empty")
+	flag.BoolVar(&o.ready, "ready", false, "fail if a function is still empty, and otherwise say whose functions run")
+	flag.BoolVar(&o.changes, "changes", false, "name the student's functions, and the edits of the shipped code")
 	playground := flag.Bool("playground", false, "run the playground on the shipped code, with the arguments after --")
 	flag.Parse()
 	o.rule = flag.Arg(0)
@@ -47,7 +49,7 @@ func main() {
 		err = run(o)
 	}
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "learn:", err)
+		fmt.Fprint(os.Stderr, display.Fit(fmt.Sprintln("learn:", err)))
 		os.Exit(1)
 	}
 }
@@ -73,6 +75,10 @@ func run(o options) error {
 	}
 	if o.ready {
 		return checkReady(book)
+	}
+	if o.changes {
+		printChanges(book)
+		return nil
 	}
 	isGrading := o.check || o.grade
 	if paused := workbook.PausedFiles(); isGrading && len(paused) > 0 {
@@ -105,30 +111,6 @@ func run(o options) error {
 // the terminal, and remove its temporary files.
 func untilSignal() (context.Context, context.CancelFunc) {
 	return signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGQUIT, syscall.SIGTERM, syscall.SIGHUP)
-}
-
-func restore() error {
-	moved, err := workbook.Pause(raftCourse)
-	for _, file := range moved {
-		fmt.Printf("Your work is in %s.\n", file)
-	}
-	if err != nil {
-		return err
-	}
-	fmt.Println("The shipped functions are in use. make learn resumes the course.")
-	return nil
-}
-
-// checkReady fails if a function is empty, because no cluster can run on such a function.
-func checkReady(book *workbook.Workbook) error {
-	for _, e := range raftCourse.Exercises {
-		if book.IsEmpty(e) {
-			return fmt.Errorf(
-				"%s in %s is empty. Write it with make learn, or use the shipped code with make learn RESTORE=1",
-				e.Name, book.Solution(e).File.Path)
-		}
-	}
-	return nil
 }
 
 // errChangedCore is the verdict for someone who has edited the shipped functions, and never began the course.

@@ -38,9 +38,9 @@ func newSession(ctx context.Context, tempDir string, book *workbook.Workbook, ou
 	return &session{ctx: ctx, tempDir: tempDir, out: out, judge: judge.New(ctx, tempDir), book: book}
 }
 
-func (s *session) print(text string) { fmt.Fprint(s.out, text) }
+func (s *session) print(text string) { fmt.Fprint(s.out, display.Fit(text)) }
 
-func (s *session) printf(format string, args ...any) { fmt.Fprintf(s.out, format, args...) }
+func (s *session) printf(format string, args ...any) { s.print(fmt.Sprintf(format, args...)) }
 
 // start welcomes the student, and begins the first exercise of the session.
 func (s *session) start(selected []*course.Exercise) error {
@@ -70,19 +70,15 @@ func (s *session) firstExercise(selected []*course.Exercise) *course.Exercise {
 	return selected[0]
 }
 
-// whereStudentLeftOff returns the first empty function, or else the function that was added last. If the student has
-// only edited shipped functions, it returns the furthest of them.
+// whereStudentLeftOff returns the first empty function, or else the function that was added last, or else the first
+// unwritten exercise. It avoids an edit of a shipped function, whose file has the answers to other exercises.
 func (s *session) whereStudentLeftOff() *course.Exercise {
-	furthest := raftCourse.Exercises[0]
-	for _, e := range raftCourse.Exercises {
-		if s.book.IsEmpty(e) {
-			return e
-		}
-		if s.book.IsWritten(e) {
-			furthest = e
-		}
+	all := raftCourse.Exercises
+	if k := slices.IndexFunc(all, s.book.IsEmpty); k >= 0 {
+		return all[k]
 	}
-	return cmp.Or(s.book.LastAdded(), furthest)
+	firstUnwritten := max(slices.IndexFunc(all, s.isUnwritten), 0)
+	return cmp.Or(s.book.LastAdded(), all[firstUnwritten])
 }
 
 // begin makes e the current exercise, and replaces other untouched stubs with the shipped functions.
@@ -124,7 +120,7 @@ func title(e *course.Exercise) string {
 
 func (s *session) showChapter() {
 	c := s.current.Chapter
-	s.printf("\n── Chapter %d of %d: %s ──\n\n%s\n", c.Number, len(raftCourse.Chapters), c.Title, c.Page)
+	s.printf("\n── Chapter %d of %d: %s ──\n\n%s\n", c.Number, len(raftCourse.Chapters), c.Title, display.Reflow(c.Page))
 	s.print("Press l for this chapter's lesson in the playground. Leave its code pane closed: it shows the answers.\n")
 }
 

@@ -113,7 +113,10 @@ func (s *session) showOtherMistakes() {
 			s.showFault(fault, "save the file again")
 			return
 		}
-		if finding != nil || err != nil {
+		isWrong := finding != nil || err != nil
+		if isWrong && s.book.IsEditedInPlace(e) {
+			s.printf("✗ The shipped %s is edited, and wrong. If that is a forgotten patch, undo it: %s\n", e.Name, describeEdits(s.book))
+		} else if isWrong {
 			s.printf("✗ Your %s is still wrong. make learn RULE=%[1]s returns to it.\n", e.Name)
 		}
 	}
@@ -128,13 +131,13 @@ func (s *session) showSuccess() {
 	s.print(display.Wrap("", e.Why))
 	mainPath := raftCourse.MainPath()
 	written := course.Filter(mainPath, s.book.IsWritten)
-	s.printf("\nYou have written %d of %d functions.", len(written), len(mainPath))
+	s.printf("\nYou have written %d of %d functions.\n", len(written), len(mainPath))
 	if e.Puzzle != "" {
-		s.printf(" Puzzle %s is Raft without this rule: press p to open it.", e.Puzzle)
+		s.printf("Puzzle %s is Raft without this rule: press p to open it.\n", e.Puzzle)
 	}
 	if s.isAtEndOfChapter() {
-		s.print("\nPress Enter to finish this chapter with a harder test of all your functions, or q to quit.\n")
+		s.print("Press Enter to finish this chapter with a harder test of all your functions, or q to quit.\n")
 	} else {
-		s.printf("\nPress Enter for the next exercise, %s, or q to quit.\n", s.next().Name)
+		s.printf("Press Enter for the next exercise, %s, or q to quit.\n", s.next().Name)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"dbdb/tests/study/learn/course"
 	"dbdb/tests/study/learn/workbook"
 
 	"github.com/stretchr/testify/assert"
@@ -90,7 +91,7 @@ func TestAnEditInPlaceIsASolution(t *testing.T) {
 	edited := strings.Replace(shipped["raft/rules.go"], header, header+"\n\tmine()", 1)
 	writeFile(t, "raft/rules.go", edited)
 	require.NoError(t, s.book.Reload())
-	require.NoError(t, s.start(nil))
+	require.NoError(t, s.start([]*course.Exercise{named(t, "startElection")}))
 	assert.Equal(t, "startElection", s.current.Name)
 	assert.Error(t, s.press(keyStartOver))
 	assert.Equal(t, edited, read(t, "raft/rules.go"))

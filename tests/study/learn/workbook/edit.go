@@ -18,6 +18,9 @@ const fileHeader = `package %s
 
 // Your solutions. make learn appends each exercise here, and judges it whenever you save.
 // You may add helpers and imports. What you print is shown beside the step that fails.
+//
+// To commit your work, first run git add on this file, because git commit -a skips new files.
+// Before git stash, or a change of branch, pause the course with make learn RESTORE=1.
 `
 
 // Imports returns the declarations that the signatures of a package's exercises need.

@@ -32,6 +32,11 @@ func (w *Workbook) Solution(e *course.Exercise) *source.Method {
 // IsBegun reports whether the student has a function for an exercise, even an empty one.
 func (w *Workbook) IsBegun(e *course.Exercise) bool { return w.Solution(e) != nil }
 
+// IsEditedInPlace reports whether the solution is an edit of the shipped function. That may be a mutant's patch.
+func (w *Workbook) IsEditedInPlace(e *course.Exercise) bool {
+	return w.IsBegun(e) && w.InOwnFile(e) == nil
+}
+
 // IsEmpty reports whether the student's function still has the code of its stub. Comments do not count.
 func (w *Workbook) IsEmpty(e *course.Exercise) bool {
 	solution := w.Solution(e)
