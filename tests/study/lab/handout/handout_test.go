@@ -23,3 +23,18 @@ func TestHandoutNeverOverwritesAStudentsWork(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, "my work", string(kept))
 }
+
+func TestHandoutLeavesOutStrayFiles(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.MkdirAll(miniFolder, 0o755))
+	strays := []string{"_raft_old.go", "raft copy.go"}
+	for _, name := range strays {
+		require.NoError(t, os.WriteFile(filepath.Join(miniFolder, name), []byte("package main"), 0o644))
+	}
+
+	sources := listSources()
+
+	for _, name := range strays {
+		assert.NotContains(t, sources, name)
+	}
+}

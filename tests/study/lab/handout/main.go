@@ -17,6 +17,12 @@ const (
 	labFolder  = "tests/study/lab"
 )
 
+// givenFiles are the files of mini that a student gets whole. Any other file there could be a copy of the solution.
+var givenFiles = []string{
+	"environment.go", "file.go", "http.go", "join.go", "log.go", "main.go", "rpc.go", "store.go",
+	"lab_test.go", "steps_test.go",
+}
+
 func main() {
 	log.SetFlags(0)
 	if len(os.Args) != 2 || os.Args[1] == "" {
@@ -39,15 +45,11 @@ func writeHandout(dir string) error {
 	if len(existing) > 0 && !isEmptyClone {
 		return fmt.Errorf("%s is not empty, and may hold your work: name a new folder", dir)
 	}
-	sources, err := listSources()
-	if err != nil {
-		return err
-	}
 	files := fstest.MapFS{
 		"go.mod":     {Data: []byte("module mini\n\ngo 1.26.0\n")},
 		".gitignore": {Data: []byte("/mini\n*.mini\n*.mini.new\nfailure.html\n")},
 	}
-	for name, source := range sources {
+	for name, source := range listSources() {
 		text, err := os.ReadFile(source)
 		if err != nil {
 			return err
@@ -62,28 +64,26 @@ func writeHandout(dir string) error {
 }
 
 // listSources returns the source of each file, by its name in the handout.
-func listSources() (map[string]string, error) {
+func listSources() map[string]string {
 	sources := map[string]string{
 		"README.md":        labFolder + "/README.md",
 		"lab/picture.html": labFolder + "/picture.html",
 		"LICENSE":          "LICENSE",
 		"HINTS.md":         labFolder + "/HINTS.md",
-		"lab_test.go":      miniFolder + "/lab_test.go",
-		"steps_test.go":    miniFolder + "/steps_test.go",
 	}
-	for folder, prefix := range map[string]string{miniFolder: "", labFolder: "lab/"} {
-		paths, err := filepath.Glob(filepath.Join(folder, "[^.]*.go"))
-		if err != nil {
-			return nil, err
-		}
-		for _, path := range paths {
-			name := prefix + filepath.Base(path)
-			if name != "format1.go" && !strings.HasSuffix(name, "_test.go") {
-				sources[name] = path
-			}
+	for _, name := range givenFiles {
+		sources[name] = filepath.Join(miniFolder, name)
+	}
+	for name := range exercises {
+		sources[name] = filepath.Join(miniFolder, name)
+	}
+	paths, _ := filepath.Glob(labFolder + "/[^._]*.go") // The pattern is valid.
+	for _, path := range paths {
+		if !strings.HasSuffix(path, "_test.go") {
+			sources["lab/"+filepath.Base(path)] = path
 		}
 	}
-	return sources, nil
+	return sources
 }
 
 var adaptations = strings.NewReplacer(
