@@ -28,7 +28,13 @@ func isExempt(path string) bool {
 	name := filepath.Base(path)
 	ignoredByGo := strings.HasPrefix(name, ".") || strings.HasPrefix(name, "_") || name == "testdata"
 	writtenByOthers := slices.Contains([]string{mutant.StudentFile, "vendor", "node_modules", "venv"}, name)
-	return ignoredByGo || writtenByOthers
+	return ignoredByGo || writtenByOthers || isOtherModule(path)
+}
+
+// isOtherModule reports whether a folder holds a module that is no part of dbdb, such as a student's lab.
+func isOtherModule(path string) bool {
+	text, err := os.ReadFile(filepath.Join(path, "go.mod"))
+	return err == nil && !strings.Contains(string(text), "module dbdb")
 }
 
 // walk visits the files of the repository that are not exempt.
@@ -49,12 +55,14 @@ func walk(t *testing.T, visit func(path string)) {
 
 func TestConventionsApplyOnlyToOurFiles(t *testing.T) {
 	t.Chdir(t.TempDir())
-	ours := []string{".github/CONTRIBUTING.md", "raft/rules.go"}
-	others := []string{"raft/exercises.go", "raft/_old.go", "_mine/notes.md", "vendor/x/x.go", "tests/bench/vendor/x/README.md"}
+	ours := []string{".github/CONTRIBUTING.md", "raft/rules.go", "tests/bench/go.mod"}
+	others := []string{"raft/exercises.go", "raft/_old.go", "_mine/notes.md", "vendor/x/x.go", "tests/bench/vendor/x/README.md", "my-raft/raft.go"}
 	for _, path := range slices.Concat(ours, others) {
 		require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
 		require.NoError(t, os.WriteFile(path, []byte("package raft"), 0o600))
 	}
+	require.NoError(t, os.WriteFile("my-raft/go.mod", []byte("module mini"), 0o600))
+	require.NoError(t, os.WriteFile("tests/bench/go.mod", []byte("module dbdb/tests/bench"), 0o600))
 	require.NoError(t, os.Symlink("nowhere", "raft/.#rules.go"))
 
 	var visited []string
