@@ -47,6 +47,7 @@ type Result struct {
 	Events          int
 	IsStall         bool // The faults had ended.
 	HasExited       bool // The worker has ended without a verdict.
+	WasKilled       bool // A signal has ended the worker.
 	UsesMutex       bool // A server has locked the mutex of its environment.
 	HasLostPauses   bool
 }
@@ -126,6 +127,9 @@ func RunWorker(ctx context.Context, dir, binary string, job Job) (results []Resu
 	worker.Dir = dir
 	worker.Env = append(os.Environ(), jobVariable+"="+string(encodedJob), resultsVariable+"="+file.Name(),
 		"GORACE=halt_on_error=1 atexit_sleep_ms=0")
+	if dir != "" { // The caller can then find all files that the servers leave behind.
+		worker.Env = append(worker.Env, "TMPDIR="+dir)
+	}
 	output := &lastWords{}
 	worker.Stdout = output
 	worker.Stderr = output
@@ -151,7 +155,9 @@ func RunWorker(ctx context.Context, dir, binary string, job Job) (results []Resu
 	}
 	results = results[:min(len(results), job.Count-1)] // A worker that fails after its last seed fails that seed.
 	job.Seed += len(results)
-	return append(results, output.result(job, exitError)), nil
+	crash := output.result(job, exitError)
+	crash.WasKilled = worker.ProcessState != nil && !worker.ProcessState.Exited()
+	return append(results, crash), nil
 }
 
 // check ends the test after an error that is no fault of the servers.

@@ -25,8 +25,8 @@ func sessionAfter(t *testing.T, written []*course.Exercise) (s *session, out *st
 	return s, out
 }
 
-// In the student's folder nothing compiles, so the test of all functions fails.
 func TestAFailureAtTheEndOfAChapterKeepsTheStudentThere(t *testing.T) {
+	failEveryBuild(t)
 	s, out := sessionAfter(t, raftCourse.Chapters[0].Exercises)
 	require.NoError(t, s.press(keyEnter))
 	assert.Regexp(t, `(?s)run together.*✗ observeTerm.*press Enter again.*RULE=observeTerm`, out.String())
@@ -69,8 +69,8 @@ func TestTheCourseEndsWithoutTheOptionalExercises(t *testing.T) {
 	assert.Contains(t, out.String(), "the end of the course")
 }
 
-// In the student's folder nothing compiles, so each verdict is a failure.
 func TestAFailureNamesAForgottenEditButNoChangeOfTheCourse(t *testing.T) {
+	failEveryBuild(t)
 	s, _ := newTestSession(t, "\n")
 	out := &strings.Builder{}
 	s.out = out

@@ -2,7 +2,10 @@ package main
 
 import (
 	"flag"
+	"fmt"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -15,7 +18,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var mountsFlag = flag.Bool("mounts", false, "test on full and noexec file systems, which needs a mount namespace")
+var (
+	mountsFlag   = flag.Bool("mounts", false, "test on full and noexec file systems, which needs a mount namespace")
+	controlsFlag = flag.Bool("controls", false, "test the controls, each of which builds a second program")
+)
 
 func TestAFaultOfTheMachineIsNoVerdict(t *testing.T) {
 	s, out := sessionAfter(t, raftCourse.Chapters[0].Exercises)
@@ -38,8 +44,16 @@ func TestAFaultOfTheMachineIsNoVerdict(t *testing.T) {
 	assert.ErrorIs(t, s.run(nil), errNoVerdict, "without a terminal, make learn fails")
 
 	require.NoError(t, os.Remove(s.tempDir))
+	failEveryBuild(t)
 	s.showVerdict()
 	assert.NoError(t, s.judge.Fault(), "the next save gets a verdict")
+}
+
+// gradeIn grades a body for startElection, with a new judge in dir.
+func gradeIn(t *testing.T, dir, body string) ([]*grade.Grade, error) {
+	w := withSolutions(t, "import \"syscall\"\nvar _ = syscall.Kill\nfunc (r *Raft) startElection() {\n"+body+"}")
+	grader := grade.Grader{Judge: judge.New(t.Context(), dir), Book: w}
+	return grader.All([]*course.Exercise{named(t, "startElection")})
 }
 
 func TestAFullOrNoexecFolderGivesNoGrades(t *testing.T) {
@@ -50,11 +64,6 @@ func TestAFullOrNoexecFolderGivesNoGrades(t *testing.T) {
 		return
 	}
 	e := named(t, "startElection")
-	gradeIn := func(t *testing.T, dir, body string) ([]*grade.Grade, error) {
-		w := withSolutions(t, "func (r *Raft) startElection() {\n"+body+"}")
-		grader := grade.Grader{Judge: judge.New(t.Context(), dir), Book: w}
-		return grader.All([]*course.Exercise{e})
-	}
 	for options, cause := range map[string]string{
 		"size=3m": "has too little room",
 		"noexec":  "programs cannot run from the temporary folder",
@@ -80,5 +89,64 @@ func TestAFullOrNoexecFolderGivesNoGrades(t *testing.T) {
 
 		require.NoError(t, err)
 		assert.Equal(t, grade.Failed, grades[0].Status)
+	})
+}
+
+// interceptGo runs a shell script before each go command whose arguments match a pattern. In the script, $program is
+// the output of the compiler or the linker.
+func interceptGo(t *testing.T, pattern, script string) {
+	realGo, err := exec.LookPath("go")
+	require.NoError(t, err)
+	const wrapper = `#!/bin/sh
+		for word; do case $word in -o=*) program=${word#-o=};; esac; done
+		case $* in %s) %s;; esac
+		exec '%s' "$@"`
+	tools := t.TempDir()
+	require.NoError(t, os.WriteFile(tools+"/go", fmt.Appendf(nil, wrapper, pattern, script, realGo), 0o700))
+	t.Setenv("PATH", tools+":"+os.Getenv("PATH"))
+}
+
+// failEveryBuild makes the go command blame a line of the student's file.
+func failEveryBuild(t *testing.T) {
+	interceptGo(t, "*", "echo '"+ownFile+":1:1: undefined: mine' >&2; exit 1")
+}
+
+func TestControlDecidesWhetherAFailureCounts(t *testing.T) {
+	if !*controlsFlag {
+		t.Skip("needs -controls")
+	}
+	const kill = "syscall.Kill(syscall.Getpid(), syscall.SIGKILL)\n"
+	correct := named(t, "startElection").Reference
+	for message, script := range map[string]string{
+		"link: file too large": "echo 'link: file too large'; exit 1",
+		"cannot map memory":    `printf '#!/bin/sh\necho cannot map memory; exit 2' >"$program"; chmod +x "$program"; exit`,
+	} {
+		t.Run("there are no grades after "+message, func(t *testing.T) {
+			interceptGo(t, `"tool link"*`, script)
+
+			grades, err := gradeIn(t, t.TempDir(), correct)
+
+			assert.ErrorContains(t, err, "nothing was judged")
+			assert.ErrorContains(t, err, message)
+			assert.NotContains(t, fmt.Sprint(err), "your code")
+			assert.Empty(t, grades)
+		})
+	}
+	t.Run("a runner that is killed once runs again", func(t *testing.T) {
+		marker := filepath.Join(t.TempDir(), "killed")
+		killOnce := fmt.Sprintf("if syscall.Mkdir(%q, 0o700) == nil {\n%s}\n", marker, kill)
+
+		grades, err := gradeIn(t, t.TempDir(), killOnce+correct)
+
+		require.NoError(t, err)
+		assert.DirExists(t, marker)
+		assert.Equal(t, grade.Passed, grades[0].Status, grades[0].Message)
+	})
+	t.Run("a solution that is always killed fails", func(t *testing.T) {
+		grades, err := gradeIn(t, t.TempDir(), kill)
+
+		require.NoError(t, err)
+		assert.Equal(t, grade.Failed, grades[0].Status)
+		assert.Contains(t, grades[0].Message, "signal: killed")
 	})
 }

@@ -1,9 +1,11 @@
 package gotool
 
-// This file tells a fault of the machine from a mistake in a student's code. That code can print anything, and the
-// compiler quotes it. So a message about a full disk is only a reason to test the disk.
+// This file tells a fault of the machine from a mistake in a student's code. That code can print anything, so its
+// messages cannot decide. A control does: the shipped solution, built and run in the same way. If the control succeeds,
+// the student's failure counts. Otherwise there is no grade, and the control's messages can be trusted for the cause.
 
 import (
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -15,23 +17,42 @@ import (
 	"strings"
 )
 
-const (
-	// megabytesToBuild exceeds the temporary files of the largest build, which has -race and an empty build cache.
-	// The go command deletes its files when it fails, so the folder that it has filled is no longer full.
-	megabytesToBuild = 256
-	// megabytesToRun is enough for the files in which a compiled program reports its results.
-	megabytesToRun = 1
-)
-
 // Fault is an error of the machine, which says nothing about the code that was to be built or run.
-type Fault struct{ problem, advice string }
+type Fault struct {
+	problem, advice string
+	output          string // what a program has printed, if the problem has no known cause
+}
 
-func (f *Fault) Error() string { return f.problem + ". " + f.advice }
+func (f *Fault) Error() string {
+	if f.output != "" {
+		return f.problem + ":\n\n" + f.output + "\n\n" + f.advice
+	}
+	return f.problem + ". " + f.advice
+}
 
 // IsFault reports whether err is a Fault, or wraps a Fault.
 func IsFault(err error) bool {
 	_, isFault := errors.AsType[*Fault](err)
 	return isFault
+}
+
+// Unexplained is a failure that may be the student's or the machine's. It counts only if a control succeeds.
+type Unexplained struct{ Err error }
+
+func (u Unexplained) Error() string { return u.Err.Error() }
+func (u Unexplained) Unwrap() error { return u.Err }
+
+// NeedsControl reports whether err is Unexplained.
+func NeedsControl(err error) bool {
+	_, isUnexplained := errors.AsType[Unexplained](err)
+	return isUnexplained
+}
+
+// WasKilled reports whether a signal has ended a program, as the OOM killer does. A Go program that crashes exits
+// with a code instead.
+func WasKilled(err error) bool {
+	exit, hasStarted := errors.AsType[*exec.ExitError](err)
+	return hasStarted && !exit.Exited()
 }
 
 // WriteFault returns the Fault for a failed write to dir, which comes from MkdirTemp. A nil err returns nil.
@@ -60,22 +81,16 @@ func folderFault(folder, variable string, err error) error {
 
 // StartFault returns the Fault for a program in dir that could not start. None of the program's code has run.
 func StartFault(dir string, err error) error {
-	if errors.Is(err, fs.ErrPermission) {
-		return &Fault{
-			problem: fmt.Sprintf("programs cannot run from the temporary folder %s (permission denied)", filepath.Dir(dir)),
-			advice:  "Set GOTMPDIR to another folder",
-		}
-	}
 	if fault := CheckFolder(dir); fault != nil {
 		return fault
 	}
 	return &Fault{problem: fmt.Sprintf("a program could not start (%v)", err), advice: "Try again"}
 }
 
-// CheckFolder returns a Fault if dir is full, cannot be written, or forbids programs. A program that has ended
-// without a result is to blame only if CheckFolder returns nil.
+// CheckFolder returns a Fault if dir is full, cannot be written, or forbids programs. The caller must first delete
+// the files that a student's code has written.
 func CheckFolder(dir string) error {
-	probe, err := writeProbe(dir, megabytesToRun)
+	probe, err := writeProbe(dir)
 	defer os.Remove(probe)
 	if err != nil {
 		return WriteFault(dir, err)
@@ -83,66 +98,92 @@ func CheckFolder(dir string) error {
 	// The probe is no valid program, but the system checks the permission before the format.
 	err = exec.Command(probe).Run()
 	if errors.Is(err, fs.ErrPermission) {
-		return StartFault(dir, err)
+		return &Fault{
+			problem: fmt.Sprintf("programs cannot run from the temporary folder %s (permission denied)", filepath.Dir(dir)),
+			advice:  "Set GOTMPDIR to another folder",
+		}
 	}
 	return nil
 }
 
 var (
 	noRoom = regexp.MustCompile(`(?i)no space left on device|dis[ck] quota exceeded`)
-	// sourceError captures the first word of a message about a line of Go.
-	sourceError = regexp.MustCompile(`(?m)^.*?\.go:\d+(?::\d+)?: (\S+)`)
+	// sourceError captures the file and the first word of a message about a line of Go.
+	sourceError = regexp.MustCompile(`(?m)^(.*?\.go):\d+(?::\d+)?: (\S+)`)
 	killedTool  = regexp.MustCompile(`(?m)^.*\b(?:compile|link|asm|cgo): signal: killed$`)
 )
 
-// CheckBuild returns a Fault if the machine explains why a Command in dir has failed with this output and error.
-// It returns nil if the code is to blame.
-func CheckBuild(dir, output string, buildErr error) error {
-	exit, hasStarted := errors.AsType[*exec.ExitError](buildErr)
-	if !hasStarted {
-		return &Fault{problem: fmt.Sprintf("the go command could not run (%v)", buildErr), advice: "Check that go version works"}
+// BuildError returns the error for a Command that has failed with this output. The error is a Fault, or else has the
+// output as its text. It is Unexplained unless the output blames a line in a file for which isSubmitted is true.
+func BuildError(output string, runErr error, isSubmitted func(file string) bool) error {
+	if _, hasStarted := errors.AsType[*exec.ExitError](runErr); !hasStarted {
+		return &Fault{problem: fmt.Sprintf("the go command could not run (%v)", runErr), advice: "Check that go version works"}
 	}
 	// With a full cache, the go command may reject a correct line, and say that a package "is not in std".
-	cache := buildCache()
-	if fault := checkCache(cache, megabytesToRun); fault != nil {
+	if fault := checkCache(); fault != nil {
 		return fault
 	}
-	if hasSourceError(output) {
-		return nil
-	}
-	if !exit.Exited() || killedTool.MatchString(output) {
-		return &Fault{problem: "a signal has killed the compiler", advice: "Check that the machine has enough free memory"}
-	}
-	if !noRoom.MatchString(output) {
-		return CheckFolder(dir)
-	}
-	if strings.Contains(output, cache) {
-		if fault := checkCache(cache, megabytesToBuild); fault != nil {
-			return fault
+	messages := errors.New(cmp.Or(output, runErr.Error()))
+	for _, match := range sourceError.FindAllStringSubmatch(output, -1) {
+		file, firstWord := match[1], match[2]
+		// An "internal compiler error" has a position even if the disk is full.
+		if isSubmitted(file) && firstWord != "internal" {
+			return messages
 		}
 	}
-	return WriteFault(dir, checkRoom(dir, megabytesToBuild))
+	if WasKilled(runErr) || killedTool.MatchString(output) {
+		return &Fault{problem: "a signal has killed the compiler", advice: "Check that the machine has enough free memory"}
+	}
+	return Unexplained{messages}
 }
 
-func checkCache(cache string, megabytes int) error {
+// FindCause returns the Fault that explains why shipped code has failed in dir, or nil if it knows no cause.
+func FindCause(dir string, failure error) error {
+	if IsFault(failure) {
+		return failure
+	}
+	// The go command deletes its files when it fails, so only its message shows that it has filled a folder.
+	lack := noRoom.FindString(failure.Error())
+	switch {
+	case lack == "":
+		return CheckFolder(dir)
+	case strings.Contains(failure.Error(), buildCache()):
+		return cacheFault(errors.New(lack))
+	default:
+		return WriteFault(dir, errors.New(lack))
+	}
+}
+
+// ControlFault returns the Fault for a control that has failed in dir. A nil failure returns nil.
+func ControlFault(dir string, failure error) error {
+	if failure == nil {
+		return nil
+	}
+	if cause := FindCause(dir, failure); cause != nil {
+		return cause
+	}
+	return &Fault{
+		problem: "even the shipped code fails here",
+		output:  strings.TrimSpace(failure.Error()),
+		advice:  "Check this machine's limits and free memory, and whether the shipped files are edited",
+	}
+}
+
+func checkCache() error {
+	cache := buildCache()
 	if cache == "" {
 		return &Fault{problem: "Go has no build cache", advice: "Set GOCACHE to a folder"}
 	}
-	if err := checkRoom(cache, megabytes); err != nil {
-		return folderFault("Go's build cache "+cache, "GOCACHE", err)
+	probe, err := writeProbe(cache)
+	defer os.Remove(probe)
+	if err != nil {
+		return cacheFault(err)
 	}
 	return nil
 }
 
-// hasSourceError reports whether the compiler has rejected a line of Go.
-func hasSourceError(output string) bool {
-	for _, match := range sourceError.FindAllStringSubmatch(output, -1) {
-		// A "fatal error" of the C compiler and an "internal compiler error" have a position even if the disk is full.
-		if match[1] != "fatal" && match[1] != "internal" {
-			return true
-		}
-	}
-	return false
+func cacheFault(err error) error {
+	return folderFault("Go's build cache "+buildCache(), "GOCACHE", err)
 }
 
 // buildCache returns the folder of Go's build cache, or "" if there is none.
@@ -157,28 +198,11 @@ func buildCache() string {
 	return filepath.Join(parent, "go-build")
 }
 
-// checkRoom really writes, because a file system's count of free bytes ignores a user's quota.
-func checkRoom(dir string, megabytes int) error {
-	probe, err := writeProbe(dir, megabytes)
-	_ = os.Remove(probe)
-	return err
-}
-
-// writeProbe writes an executable file. The caller removes the file, even after an error.
-func writeProbe(dir string, megabytes int) (path string, err error) {
+// writeProbe writes an executable file of one megabyte, which is enough for a program's results. It really writes,
+// because a file system's count of free bytes ignores a user's quota. The caller removes the file, even after an error.
+func writeProbe(dir string) (path string, err error) {
+	content := make([]byte, 1<<20)
+	_, _ = rand.Read(content[4:]) // Random bytes cannot be compressed, and four zeros begin no format of programs.
 	path = filepath.Join(dir, "probe-"+rand.Text())
-	file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o700)
-	if err != nil {
-		return path, err
-	}
-	block := make([]byte, 1<<20)
-	_, _ = rand.Read(block[4:]) // Random bytes cannot be compressed, and four zeros begin no format of programs.
-	for range megabytes {
-		_, err = file.Write(block)
-		if err != nil {
-			_ = file.Close()
-			return path, err
-		}
-	}
-	return path, file.Close()
+	return path, os.WriteFile(path, content, 0o700)
 }

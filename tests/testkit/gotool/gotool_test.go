@@ -1,6 +1,7 @@
 package gotool
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -44,22 +45,29 @@ func exitError() error { return exec.Command("false").Run() }
 
 const fullLinker = "link: mapping output file failed: no space left on device\n"
 
-func TestWordsAloneAreNoFault(t *testing.T) {
-	dir := t.TempDir()
-	if checkRoom(dir, megabytesToBuild) != nil {
-		t.Skip("the temporary folder is really short of room")
+func isRaft(file string) bool { return file == "./raft.go" }
+
+func TestBuildNeedsAControlUnlessItBlamesALineOfTheSubmission(t *testing.T) {
+	for output, needsControl := range map[string]bool{
+		"":         true,
+		fullLinker: true,
+		"cgo.go:4:1: fatal error: error writing to cc.s: No space left on device\n": true,
+		"/go/src/net/dial.go:1:1: expected 'package', found 'EOF'\n":                true,
+		"./raft.go:3:6: internal compiler error: write failed\n":                    true,
+		"runtime.main_main·f: function main is undeclared in the main package\n":    true,
+		"./raft.go:3:13: cannot use `\n\t" + fullLinker + "` as int value\n":        false,
+		"./raft.go:3:13: cannot use `compile: signal: killed\n\t` as int value\n":   false,
+	} {
+		err := BuildError(output, exitError(), isRaft)
+
+		assert.ErrorContains(t, err, output)
+		assert.False(t, IsFault(err), "words alone are no fault: %s", output)
+		assert.Equal(t, needsControl, NeedsControl(err), output)
 	}
-
-	fault := CheckBuild(dir, fullLinker, exitError())
-
-	assert.NoError(t, fault)
-	probes, err := os.ReadDir(dir)
-	require.NoError(t, err)
-	assert.Empty(t, probes)
 }
 
 func TestKilledCompilerIsAFault(t *testing.T) {
-	fault := CheckBuild(t.TempDir(), "net/http: /go/pkg/tool/linux_amd64/compile: signal: killed\n", exitError())
+	fault := BuildError("net/http: /go/pkg/tool/linux_amd64/compile: signal: killed\n", exitError(), isRaft)
 
 	assert.ErrorContains(t, fault, "enough free memory")
 }
@@ -70,24 +78,25 @@ func TestFullCacheIsAFaultEvenIfGoBlamesALine(t *testing.T) {
 	}
 	t.Setenv("GOCACHE", testkit.Mount(t, "size=4k"))
 
-	fault := CheckBuild(t.TempDir(), "main.go:24:2: package flag is not in std\n", exitError())
+	fault := BuildError("./raft.go:24:2: package flag is not in std\n", exitError(), isRaft)
 
 	assert.ErrorContains(t, fault, "set GOCACHE to another folder")
 }
 
-func TestSmallFolderIsAFaultOnlyIfTheBuildHasFilledIt(t *testing.T) {
-	if !testkit.InOwnMounts(t) {
-		return
-	}
-	small := testkit.Mount(t, "size=8m")
-	for output, isFault := range map[string]bool{
-		fullLinker: true,
-		"cgo.go:4:1: fatal error: error writing to cc.s: No space left on device\n": true,
-		"./raft.go:3:13: cannot use `\n\t" + fullLinker + "` as int value\n":        false,
-		"runtime.main_main·f: function main is undeclared in the main package\n":    false,
+func TestFailedControlNamesItsCauseOrShowsItsOutput(t *testing.T) {
+	dir := t.TempDir()
+	t.Setenv("GOCACHE", "/the/cache")
+	for output, message := range map[string]string{
+		fullLinker: "has too little room (no space left on device). Make room, or set GOTMPDIR",
+		"write /the/cache/00/a: disk quota exceeded": "has too little room (disk quota exceeded). Make room, or set GOCACHE",
+		"link: file too large\n":                     "the shipped code fails here:\n\nlink: file too large\n\nCheck",
 	} {
-		fault := CheckBuild(small, output, exitError())
+		fault := ControlFault(dir, errors.New(output))
 
-		assert.Equal(t, isFault, IsFault(fault), output)
+		assert.True(t, IsFault(fault), output)
+		assert.ErrorContains(t, fault, message)
 	}
+	probes, err := os.ReadDir(dir)
+	require.NoError(t, err)
+	assert.Empty(t, probes)
 }

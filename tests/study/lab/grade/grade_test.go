@@ -17,7 +17,7 @@ import (
 	"dbdb/tests/study/lab"
 )
 
-var quickPlan = plan{parts: []lab.Part{1, 2, 3, 4}, from: 1, seeds: 2, hasJoining: true}
+var quickPlan = plan{parts: []lab.Part{1, 2, 3, 4}, from: 1, seeds: 2, hasJoining: true, limit: time.Hour}
 
 // newStudent returns a folder with some files of mini. The race detector is off, because it compiles for a minute.
 func newStudent(t *testing.T, names ...string) string {
@@ -133,7 +133,8 @@ func TestOnlyTheStudentsOwnFilesCount(t *testing.T) {
 
 	assert.EqualValues(t, 100, r.Score, r.Output)
 	assert.Contains(t, r.Output, "store.go is a given file")
-	assert.Contains(t, r.Output, "go.mod is a given file, so the changes to it are ignored.\nOnly the standard library")
+	assert.Contains(t, r.Output, "go.mod is a given file, so the grader uses its own version.")
+	assert.Contains(t, r.Output, "as after an edit or in an older handout.\nOnly the standard library")
 	assert.Contains(t, r.Output, "The graded folder is "+folder+".\n")
 }
 
@@ -174,16 +175,16 @@ func TestSubmissionThatPrintsWithoutEndGetsResultsAtTheLimit(t *testing.T) {
 	s, err := newSubmission(folder)
 	require.NoError(t, err)
 	defer os.RemoveAll(s.temp)
-	binary, err := s.compile(t.Context(), false)
-	require.NoError(t, err)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-	defer cancel()
-	g := &grading{submission: s, plan: quickPlan, plain: binary}
+	require.NoError(t, s.compile(t.Context(), plain))
+	ctx, clock := startClock(t.Context(), time.Second)
+	defer clock.stop()
+	g := newGrading(s, quickPlan, clock)
 
 	result := g.scoreRandomRuns(ctx, 1)
 
 	assert.Zero(t, result.Score)
 	assert.Contains(t, result.Output, tooLate)
+	assert.Empty(t, g.controls, "the grader's own time limit needs no control")
 }
 
 func TestCommandOfTheTeachersPageGradesAClass(t *testing.T) {

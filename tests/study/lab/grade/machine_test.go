@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -18,7 +19,7 @@ import (
 
 var mountsFlag = flag.Bool("mounts", false, "test on full and noexec file systems, which needs a mount namespace")
 
-var firstPart = plan{parts: []lab.Part{1}, from: 1, seeds: 2}
+var firstPart = plan{parts: []lab.Part{1}, from: 1, seeds: 2, limit: time.Hour}
 
 func TestFaultOfTheMachineGivesNoGrade(t *testing.T) {
 	if !*mountsFlag {
@@ -51,15 +52,10 @@ func TestFaultOfTheMachineGivesNoGrade(t *testing.T) {
 	}
 	t.Run("the folder fills only for the race detector", func(t *testing.T) {
 		// The real build with -race would compile for a minute before it failed.
-		realGo, err := exec.LookPath("go")
-		require.NoError(t, err)
-		tools := t.TempDir()
-		const script = "#!/bin/sh\ncase $* in *-race=true*) echo 'link: no space left on device'; exit 1; esac\nexec '%s' \"$@\"\n"
-		require.NoError(t, os.WriteFile(tools+"/go", fmt.Appendf(nil, script, realGo), 0o700))
-		t.Setenv("PATH", tools+":"+os.Getenv("PATH"))
+		interceptGo(t, "*-race=true*", "echo 'link: no space left on device'; exit 1")
 		t.Setenv("GOTMPDIR", testkit.Mount(t, "size=64m"))
 
-		_, err = grade(t.Context(), folder, firstPart)
+		_, err := grade(t.Context(), folder, firstPart)
 
 		assert.ErrorContains(t, err, "has too little room")
 	})
@@ -68,15 +64,40 @@ func TestFaultOfTheMachineGivesNoGrade(t *testing.T) {
 		t.Setenv("GOTMPDIR", small)
 		s, err := newSubmission(folder)
 		require.NoError(t, err)
-		binary, err := s.compile(t.Context(), false)
-		require.NoError(t, err)
+		require.NoError(t, s.compile(t.Context(), plain))
 		require.Error(t, os.WriteFile(small+"/filler", make([]byte, 64<<20), 0o600))
-		g := &grading{submission: s, plan: firstPart, plain: binary}
+		ctx, clock := startClock(t.Context(), time.Hour)
+		defer clock.stop()
+		g := newGrading(s, firstPart, clock)
 
-		g.scoreRandomRuns(t.Context(), 1)
+		g.scoreRandomRuns(ctx, 1)
 
 		assert.ErrorContains(t, g.fault, "has too little room")
 	})
+}
+
+func TestControlIsNotFooledByAStudentsLogThatFillsTheFolder(t *testing.T) {
+	if !*mountsFlag {
+		t.Skip("needs -mounts")
+	}
+	folder := newStudent(t, ownFiles...)
+	if !testkit.InOwnMounts(t, "-mounts") {
+		return
+	}
+	small := testkit.Mount(t, "size=64m")
+	t.Setenv("GOTMPDIR", small)
+	t.Setenv("TMPDIR", small)
+	for _, path := range []string{`"debug.log"`, `os.TempDir() + "/debug.log"`} {
+		writeFile(t, folder, "added.go", `package main
+			import "os"
+			func init() { panic(os.WriteFile(`+path+`, make([]byte, 64<<20), 0o600)) }`)
+
+		r, err := grade(t.Context(), folder, firstPart)
+
+		require.NoError(t, err, path)
+		assert.Zero(t, r.Score)
+		assert.Contains(t, r.Tests[0].Output, "debug.log: no space left on device")
+	}
 }
 
 func TestGOTMPDIRReplacesAnUnusableTemporaryFolder(t *testing.T) {

@@ -3,6 +3,8 @@
 //   - submission.go: the student's files in a fresh handout, and their compilation.
 //   - plan.go: the parts and the seeds that a teacher chooses.
 //   - rubric.go: what is run, and what it is worth.
+//   - control.go: how a fault of the machine is told from a student's mistake.
+//   - clock.go: the time limit.
 //   - results.go: the format of results.json.
 package main
 
@@ -25,24 +27,20 @@ func main() {
 	log.SetFlags(0)
 	flags := flag.NewFlagSet("grade", flag.ExitOnError) // Package lab has put the test's flags into the default set.
 	resultsPath := flags.String("o", "results.json", "the `file` for the results")
-	// Gradescope allows ten minutes, and gives no points at all after that.
-	limit := flags.Duration("limit", 7*time.Minute, "the real time after which unfinished work scores 0")
 	var p plan
 	p.addFlags(flags)
 	_ = flags.Parse(os.Args[1:]) // After an error, Parse exits.
-	if flags.NArg() != 1 || *limit <= 0 {
+	if flags.NArg() != 1 || p.limit <= 0 {
 		log.Fatal(usage)
 	}
 	if err := p.checkSeeds(); err != nil {
 		log.Fatal(err)
 	}
-	interruptible, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	ctx, cancel := context.WithTimeout(interruptible, *limit)
-	defer cancel()
 
 	r, err := grade(ctx, flags.Arg(0), p)
-	err = cmp.Or(context.Cause(interruptible), err) // After Ctrl-C, the score would be too low.
+	err = cmp.Or(context.Cause(ctx), err) // After Ctrl-C, the score would be too low.
 	if gotool.IsFault(err) {
 		removeResults(*resultsPath) // The results of an earlier run would pass for this run's.
 		log.Fatalf("Nothing was graded, because %v.", err)
@@ -61,12 +59,14 @@ func main() {
 // grade returns an error only if the grading itself cannot work. Whatever the student has written gets results.
 func grade(ctx context.Context, folder string, p plan) (*results, error) {
 	began := time.Now()
+	ctx, clock := startClock(ctx, p.limit)
+	defer clock.stop()
 	s, err := newSubmission(folder)
 	if err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(s.temp)
-	r, err := s.score(ctx, p)
+	r, err := newGrading(s, p, clock).score(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"dbdb/tests/study/lab"
 )
@@ -17,6 +18,7 @@ type plan struct {
 	parts       []lab.Part
 	from, seeds int // are the first seed, and the number of seeds for each part
 	hasJoining  bool
+	limit       time.Duration
 }
 
 // addFlags begins with what a student runs with "go test" and "go test -race -short".
@@ -26,6 +28,8 @@ func (p *plan) addFlags(flags *flag.FlagSet) {
 	flags.IntVar(&p.from, "from", 1, "the first seed")
 	flags.IntVar(&p.seeds, "seeds", lab.DefaultSeeds, "the number of seeds for each part")
 	flags.BoolVar(&p.hasJoining, "joining", true, "test AddServer in part 4")
+	// Gradescope allows ten minutes, and gives no points at all after that. The controls may add their controlTime.
+	flags.DurationVar(&p.limit, "limit", 7*time.Minute, "the real time after which unfinished work scores 0")
 }
 
 func (p *plan) setParts(list string) error {

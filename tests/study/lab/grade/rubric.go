@@ -25,40 +25,57 @@ const (
 	limitNote = "The grading has reached its time limit, and the unfinished tests score 0.\n"
 )
 
+// grading is the run of one submission's tests.
+type grading struct {
+	*submission
+	plan
+	clock *clock
+	// controls has the outcome of each program's control, once that has run.
+	controls     map[program]error
+	hasTriedRace bool
+	raceBuildErr error
+	passedSeeds  []lab.Result
+	// fault is the first fault of the machine. After it, nothing more runs, and all scores are void.
+	fault error
+}
+
+func newGrading(s *submission, p plan, c *clock) *grading {
+	return &grading{submission: s, plan: p, clock: c, controls: map[program]error{}}
+}
+
 // score runs one worker at a time. The steps of all parts come first, because they give the most points for their time.
-func (s *submission) score(ctx context.Context, p plan) (*results, error) {
-	source, err := os.ReadFile(filepath.Join(s.dir, "steps_test.go"))
+func (g *grading) score(ctx context.Context) (*results, error) {
+	source, err := os.ReadFile(filepath.Join(g.dir, "steps_test.go"))
 	if err != nil {
 		return nil, err
 	}
-	r := &results{Output: s.notes, Tests: []test{}}
-	plain, err := s.compile(ctx, false)
+	r := &results{Output: g.notes, Tests: []test{}}
+	err = g.build(ctx, plain)
+	if gotool.IsFault(err) {
+		return nil, err
+	}
 	if ctx.Err() != nil {
 		r.Output += limitNote
 		return r, nil
-	}
-	if gotool.IsFault(err) {
-		return nil, err
 	}
 	if err != nil {
 		r.Output += "The submission does not compile: " + shorten(err.Error())
 		return r, nil
 	}
-	g := &grading{submission: s, plan: p, plain: plain}
 	steps := lab.StepsIn(string(source))
-	if !p.hasJoining {
+	if !g.hasJoining {
 		steps = slices.DeleteFunc(steps, lab.Job.NeedsJoining)
 	}
-	for _, part := range p.parts {
+	for _, part := range g.parts {
 		r.Tests = append(r.Tests, g.scoreSteps(ctx, part, steps))
 	}
-	for _, part := range p.parts {
+	for _, part := range g.parts {
 		r.Tests = append(r.Tests, g.scoreRandomRuns(ctx, part))
 	}
 	if g.fault != nil {
 		return nil, g.fault
 	}
-	r.Output = s.notes + lab.DescribeLocking(g.passedSeeds)
+	r.Output = g.notes + lab.DescribeLocking(g.passedSeeds)
 	if ctx.Err() != nil {
 		r.Output += limitNote
 	}
@@ -66,25 +83,12 @@ func (s *submission) score(ctx context.Context, p plan) (*results, error) {
 	return r, nil
 }
 
-// grading is the run of one submission's tests.
-type grading struct {
-	*submission
-	plan
-	plain, race  string // are the paths of the two programs
-	hasTriedRace bool
-	passedSeeds  []lab.Result
-	// fault is the first fault of the machine. After it, nothing more runs, and all scores are void.
-	fault error
-}
-
 func (g *grading) scoreSteps(ctx context.Context, part lab.Part, all []lab.Job) test {
 	steps := slices.DeleteFunc(slices.Clone(all), func(step lab.Job) bool { return step.Part != part })
 	passed := 0
 	failures := ""
 	for _, step := range steps {
-		stepCtx, cancel := context.WithTimeout(ctx, stepLimit)
-		_, failure := g.run(stepCtx, g.plain, step)
-		cancel()
+		_, failure := g.run(ctx, plain, step)
 		if failure == "" {
 			passed++
 		}
@@ -102,54 +106,66 @@ func (g *grading) scoreSteps(ctx context.Context, part lab.Part, all []lab.Job) 
 func (g *grading) scoreRandomRuns(ctx context.Context, part lab.Part) test {
 	t := test{Name: fmt.Sprintf("%v: random runs", part), Number: fmt.Sprintf("%d.2", part), MaxScore: randomRunPoints}
 	job := lab.Job{Part: part, Seed: g.from, Count: g.seeds, WithoutJoining: !g.hasJoining}
-	passed, failure := g.run(ctx, g.plain, job)
+	passed, failure := g.run(ctx, plain, job)
 	g.passedSeeds = append(g.passedSeeds, passed...)
 	t.Output = fmt.Sprintf("%d of %d seeds pass in a row.\n%s", len(passed), g.seeds, failure)
 	if failure != "" {
 		return t
 	}
-	if g.hasRaceDetector(ctx) {
-		job.Count = min(job.Count, lab.ShortSeeds)
-		passed, failure = g.run(ctx, g.race, job)
-		t.Output += fmt.Sprintf("With -race, %d of %d seeds pass in a row.\n%s", len(passed), job.Count, failure)
-	}
-	if failure == "" {
+	switch {
+	case !g.hasRaceDetector(ctx):
 		t.Score = randomRunPoints
+	case g.raceBuildErr != nil && ctx.Err() == nil:
+		t.Output += "With -race, the submission does not compile: " + shorten(g.raceBuildErr.Error())
+	default:
+		job.Count = min(job.Count, lab.ShortSeeds)
+		passed, failure = g.run(ctx, withRace, job)
+		t.Output += fmt.Sprintf("With -race, %d of %d seeds pass in a row.\n%s", len(passed), job.Count, failure)
+		if failure == "" {
+			t.Score = randomRunPoints
+		}
 	}
 	return t
 }
 
-// hasRaceDetector compiles the second program when it is first needed. A lack of time is no lack of a race detector.
+// hasRaceDetector asks the control, and compiles the second program when it is first needed. A lack of time is no lack
+// of a race detector.
 func (g *grading) hasRaceDetector(ctx context.Context) bool {
-	if !g.hasTriedRace {
-		g.hasTriedRace = true
-		binary, err := g.compileWithRace(ctx)
-		switch {
-		case err == nil:
-			g.race = binary
-		case gotool.IsFault(err): // Without the check, a data race would get full marks.
-			g.fault = err
-		case ctx.Err() == nil:
-			g.notes += "Not checked: data races, because the race detector cannot run here: " + shorten(err.Error())
-		}
+	if ctx.Err() != nil {
+		return true
 	}
-	return g.race != "" || ctx.Err() != nil
+	failure := g.control(ctx, withRace)
+	hasDetector := failure == nil || ctx.Err() != nil
+	if g.hasTriedRace {
+		return hasDetector
+	}
+	g.hasTriedRace = true
+	if !hasDetector {
+		// A cause such as a full folder can be repaired, and without the check a data race would get full marks.
+		g.fault = gotool.FindCause(g.temp, failure)
+		g.notes += "Not checked: data races, because the race detector cannot run here: " + shorten(failure.Error())
+		return false
+	}
+	g.raceBuildErr = g.build(ctx, withRace)
+	if gotool.IsFault(g.raceBuildErr) {
+		g.fault = g.raceBuildErr
+	}
+	return true
 }
 
 // run stops at a job's first failure, and describes it.
-func (g *grading) run(ctx context.Context, binary string, job lab.Job) (passed []lab.Result, failure string) {
-	for job.Count > 0 {
-		results := g.runWorker(ctx, binary, job)
-		if g.fault != nil {
-			return passed, g.fault.Error()
-		}
+func (g *grading) run(ctx context.Context, p program, job lab.Job) (passed []lab.Result, failure string) {
+	for job.Count > 0 && g.fault == nil {
+		var results []lab.Result
+		var isLate bool
+		results, isLate, g.fault = g.runWithControl(ctx, p, job)
 		for _, r := range results {
 			command := r.Command()
-			if binary != g.plain && !strings.HasSuffix(command, " -race") {
+			if p == withRace && !strings.HasSuffix(command, " -race") {
 				command += " -race"
 			}
 			switch {
-			case r.HasExited && ctx.Err() != nil:
+			case r.HasExited && isLate:
 				return passed, fmt.Sprintf("\n%s\nTo repeat it: %s\n", tooLate, command)
 			case r.Unwritten() != "":
 				return passed, fmt.Sprintf("\n%s\nTo repeat it: %s\n", r.Unwritten(), command)
@@ -161,21 +177,8 @@ func (g *grading) run(ctx context.Context, binary string, job lab.Job) (passed [
 			job.Count--
 		}
 	}
-	return passed, ""
-}
-
-// runWorker sets g.fault if the worker cannot start, or has no room to write its results.
-func (g *grading) runWorker(ctx context.Context, binary string, job lab.Job) []lab.Result {
 	if g.fault != nil {
-		return nil
+		return passed, g.fault.Error()
 	}
-	results, err := lab.RunWorker(ctx, g.dir, binary, job)
-	if err != nil {
-		g.fault = gotool.StartFault(g.temp, err)
-		return nil
-	}
-	if results[len(results)-1].HasExited {
-		g.fault = gotool.CheckFolder(g.temp)
-	}
-	return results
+	return passed, ""
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,13 +13,16 @@ import (
 	"dbdb/tests/testkit/gotool"
 )
 
+const handoutCommand = "./tests/study/lab/handout"
+
 // ownFiles are the handout's files that a student edits.
 var ownFiles = []string{"raft.go", "disk.go", "snapshot.go", "members.go"}
 
 // submission is a fresh handout with a student's files.
 type submission struct {
-	temp string // holds all files of the grading, and the caller removes it
-	dir  string // is the handout's folder in temp
+	temp  string   // holds all files of the grading, and the caller removes it
+	dir   string   // is the handout's folder in temp
+	files []string // are the student's files that are in dir
 	// notes tell the student and the teacher what was graded, and what was not.
 	notes string
 }
@@ -30,22 +32,46 @@ func newSubmission(folder string) (*submission, error) {
 	if err != nil {
 		return nil, err
 	}
-	temp, err := gotool.MkdirTemp("raft-grade")
+	s, err := newHandout()
 	if err != nil {
 		return nil, err
 	}
 	top := filepath.Join(folder, tops[0])
-	s := &submission{temp: temp, dir: filepath.Join(temp, "handout")}
 	s.notes = fmt.Sprintf("The graded folder is %s.\n", top)
 	if len(tops) > 1 {
 		s.notes += fmt.Sprintf("Several folders have a raft.go. Only %s is graded.\n", tops[0])
 	}
 	err = s.fill(top)
 	if err != nil {
-		_ = os.RemoveAll(temp)
+		_ = os.RemoveAll(s.temp)
 		return nil, err
 	}
 	return s, nil
+}
+
+// newHandout returns a submission that has none of a student's files yet.
+func newHandout() (*submission, error) {
+	_, err := os.Stat(handoutCommand)
+	if err != nil {
+		return nil, fmt.Errorf("cannot write a handout; run this command in the project's root: %w", err)
+	}
+	temp, err := gotool.MkdirTemp("raft-grade")
+	if err != nil {
+		return nil, err
+	}
+	s := &submission{temp: temp, dir: filepath.Join(temp, "handout")}
+	handout := gotool.Command(context.Background(), temp, "run", "-trimpath", handoutCommand, s.dir)
+	output, err := handout.CombinedOutput()
+	if err == nil {
+		return s, nil
+	}
+	defer os.RemoveAll(temp)
+	// Only shipped code has run, so this failure needs no further control.
+	return nil, gotool.ControlFault(temp, gotool.BuildError(string(output), err, s.isSubmitted))
+}
+
+func (s *submission) isSubmitted(file string) bool {
+	return slices.Contains(s.files, filepath.Clean(file))
 }
 
 // findTops returns the outermost folders with a raft.go, because students often submit a folder within a folder.
@@ -67,19 +93,11 @@ func findTops(folder string) (tops []string, err error) {
 	return []string{"."}, nil
 }
 
-// fill writes the handout, and adds the student's Go files, unless they are tests or would replace a given file.
+// fill adds the student's Go files to the handout, unless they are tests or would replace a given file.
 func (s *submission) fill(top string) error {
-	handout := gotool.Command(context.Background(), s.temp, "run", "-trimpath", "./tests/study/lab/handout", s.dir)
-	output, err := handout.CombinedOutput()
-	if err != nil {
-		if fault := gotool.CheckBuild(s.temp, string(output), err); fault != nil {
-			return fault
-		}
-		return fmt.Errorf("cannot write a handout; run this command in the project's root: %w\n%s", err, output)
-	}
 	missing := slices.Clone(ownFiles)
 	files := os.DirFS(top)
-	err = fs.WalkDir(files, ".", func(name string, entry fs.DirEntry, err error) error {
+	err := fs.WalkDir(files, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
@@ -111,13 +129,16 @@ func (s *submission) take(files fs.FS, name string) error {
 	isGiven := err == nil && !slices.Contains(ownFiles, name)
 	if isGiven {
 		if !slices.Equal(strings.Fields(string(given)), strings.Fields(string(text))) {
-			s.notes += fmt.Sprintf("%s is a given file, so the changes to it are ignored.\n", name)
+			// The student may have changed nothing, because given files differ between releases.
+			s.notes += fmt.Sprintf("%s is a given file, so the grader uses its own version. "+
+				"The submitted one differs, as after an edit or in an older handout.\n", name)
 			if name == "go.mod" {
 				s.notes += "Only the standard library is allowed.\n"
 			}
 		}
 		return nil
 	}
+	s.files = append(s.files, filepath.FromSlash(name))
 	err = os.MkdirAll(filepath.Dir(target), 0o755)
 	if err != nil {
 		return gotool.WriteFault(s.temp, err)
@@ -126,39 +147,31 @@ func (s *submission) take(files fs.FS, name string) error {
 	return gotool.WriteFault(s.temp, err)
 }
 
-// compile returns the path of the test's program, or else a gotool.Fault or an error with the compiler's messages.
-func (s *submission) compile(ctx context.Context, withRace bool) (string, error) {
-	binary := filepath.Join(s.dir, "plain.exe") // Windows needs this ending.
-	if withRace {
-		binary = filepath.Join(s.dir, "race.exe")
-	}
+// program is one of the two builds of the lab's test.
+type program string
+
+// These are the programs' file names. Windows needs the ending.
+const (
+	plain    program = "plain.exe"
+	withRace program = "race.exe"
+)
+
+func (s *submission) path(p program) string { return filepath.Join(s.dir, string(p)) }
+
+// compile returns a gotool.BuildError if the build fails in time.
+func (s *submission) compile(ctx context.Context, p program) error {
+	raceFlag := fmt.Sprint("-race=", p == withRace)
 	// With -trimpath, all submissions share the compiled lab. With -p=1, the compilers fit a small memory.
-	command := gotool.Command(ctx, s.temp, "test", "-c", "-trimpath", "-vet=off", "-p=1", fmt.Sprint("-race=", withRace), "-o", binary)
+	command := gotool.Command(ctx, s.temp, "test", "-c", "-trimpath", "-vet=off", "-p=1", raceFlag, "-o", s.path(p))
 	command.Dir = s.dir
 	command.Env = append(command.Environ(), "GOPROXY=off", "GOWORK=off")
 	command.WaitDelay = time.Second
 	output, err := command.CombinedOutput()
 	if err == nil {
-		return binary, nil
+		return nil
 	}
 	if ctx.Err() != nil {
-		return "", ctx.Err()
+		return ctx.Err()
 	}
-	if fault := gotool.CheckBuild(s.temp, string(output), err); fault != nil {
-		return "", fault
-	}
-	return "", fmt.Errorf("%w\n%s", err, output)
-}
-
-// compileWithRace also starts the program, because some containers forbid the race detector's layout of memory.
-func (s *submission) compileWithRace(ctx context.Context) (string, error) {
-	binary, err := s.compile(ctx, true)
-	if err != nil {
-		return "", err
-	}
-	ctx, cancel := context.WithTimeout(ctx, stepLimit)
-	defer cancel()
-	start := exec.CommandContext(ctx, binary, "-test.list=TestLab")
-	start.Env = append(start.Environ(), "GORACE=atexit_sleep_ms=0 exitcode=0")
-	return binary, start.Run()
+	return gotool.BuildError(string(output), err, s.isSubmitted)
 }

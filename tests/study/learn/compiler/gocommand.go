@@ -2,8 +2,8 @@ package compiler
 
 import (
 	"context"
-	"errors"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 
@@ -15,8 +15,7 @@ import (
 // precedes a file's path in the project, and the prefix of a generated name.
 var noise = regexp.MustCompile(`(?m)^# .*\n|^(?:\.\./)+|^/|` + overlay.YoursPrefix)
 
-// runGo runs the go command, and returns what it prints. On failure, the error is a gotool.Fault, or holds the
-// command's messages.
+// runGo runs the go command, and returns what it prints. On failure, the error is a gotool.BuildError.
 func (c *Compiler) runGo(args ...string) (string, error) {
 	var stdout, stderr strings.Builder
 	cmd := gotool.Command(c.ctx, c.dir, args...)
@@ -33,11 +32,14 @@ func (c *Compiler) runGo(args ...string) (string, error) {
 	if args[0] == "tool" { // The compiler prints its errors to stdout.
 		messages += stdout.String()
 	}
-	if fault := gotool.CheckBuild(c.dir, messages, err); fault != nil {
-		return "", fault
-	}
-	if messages == "" {
-		return "", err
-	}
-	return "", errors.New(noise.ReplaceAllString(strings.TrimSpace(messages), ""))
+	messages = noise.ReplaceAllString(strings.TrimSpace(messages), "")
+	return "", gotool.BuildError(messages, err, isInProject)
+}
+
+// isInProject looks for a file's folder, because the file itself may exist only in the overlay. A student may edit any
+// package, and the project's root has none.
+func isInProject(file string) bool {
+	dir := filepath.Dir(file)
+	_, err := os.Stat(dir)
+	return err == nil && dir != "."
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"sync"
 	"sync/atomic"
 
 	"dbdb/tests/study/learn/compiler"
@@ -25,6 +26,9 @@ type Judge struct {
 	dir      string
 	compiler *compiler.Compiler
 	fault    atomic.Pointer[error]
+	// control returns the fault of the machine that stops even the shipped code, or nil. It runs at most once after
+	// each Compile.
+	control func() error
 }
 
 // New returns a judge that keeps its temporary files in dir, and works until ctx ends.
@@ -55,6 +59,8 @@ func (j *Judge) recordFault(err error) {
 // Compile builds the runner with the solutions of a workbook, and with variants.
 func (j *Judge) Compile(w *workbook.Workbook, variants overlay.Variants) error {
 	j.fault.Store(nil) // The student may have made room.
+	shippedOnly := &workbook.Workbook{Course: w.Course, Shipped: w.Shipped}
+	j.control = sync.OnceValue(func() error { return j.runControl(shippedOnly) })
 	if err := w.SyntaxError(); err != nil {
 		return err
 	}
@@ -62,13 +68,13 @@ func (j *Judge) Compile(w *workbook.Workbook, variants overlay.Variants) error {
 		return err
 	}
 	if j.FullBuilds() == 0 && len(w.Own) > 0 {
-		_ = j.prepareWithoutOwnFiles(w) // The build below reports any error.
+		_ = j.prepare(shippedOnly) // The build below reports any error.
 	}
 	o, err := overlay.New(w, variants)
 	if err != nil {
 		return err
 	}
-	err = j.compiler.Build(o)
+	err = j.build(o)
 	j.recordFault(err)
 	if err != nil && outdatedCourse.MatchString(err.Error()) {
 		return fmt.Errorf("%w.\nThe course uses a name that the code no longer has. "+
@@ -77,13 +83,25 @@ func (j *Judge) Compile(w *workbook.Workbook, variants overlay.Variants) error {
 	return err
 }
 
+// build lets a failure that blames no line of the project count only if the control succeeds.
+func (j *Judge) build(o overlay.Overlay) error {
+	err := j.compiler.Build(o)
+	if !gotool.NeedsControl(err) {
+		return err
+	}
+	if fault := j.control(); fault != nil {
+		return fault
+	}
+	// The control may have had an easier task, because the failed build has left packages in Go's cache.
+	return j.compiler.Build(o)
+}
+
 // outdatedCourse matches a compiler error about an unknown name in the references or in the direct cases.
 var outdatedCourse = regexp.MustCompile(`(?m)^\S*(` + overlay.DispatchFile + `|` + overlay.CasesDir + `).*undefined`)
 
-// prepareWithoutOwnFiles does the full build on the shipped files alone. They rarely change, so the next make learn
-// finds that build in Go's cache.
-func (j *Judge) prepareWithoutOwnFiles(w *workbook.Workbook) error {
-	shippedOnly := &workbook.Workbook{Course: w.Course, Shipped: w.Shipped}
+// prepare does the full build on the shipped files alone. They rarely change, so the control and the next make learn
+// find that build in Go's cache.
+func (j *Judge) prepare(shippedOnly *workbook.Workbook) error {
 	o, err := overlay.New(shippedOnly, nil)
 	if err != nil {
 		return err

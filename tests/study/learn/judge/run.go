@@ -32,10 +32,22 @@ func (j *Judge) Run(job rig.Job) (*rig.Finding, error) {
 	j.recordFault(err)
 	// The runner's output is deleted by now, so a solution that prints without end cannot make the folder look full.
 	j.recordFault(gotool.CheckFolder(j.dir))
+	if j.Fault() == nil && gotool.NeedsControl(err) {
+		j.recordFault(j.control())
+	}
 	return nil, cmp.Or(j.Fault(), err)
 }
 
+// run repeats a runner once if it was killed from outside, as by the OOM killer.
 func (j *Judge) run(job rig.Job) (*rig.Finding, error) {
+	finding, err := j.runOnce(job)
+	if gotool.WasKilled(err) {
+		return j.runOnce(job)
+	}
+	return finding, err
+}
+
+func (j *Judge) runOnce(job rig.Job) (*rig.Finding, error) {
 	encodedJob, err := json.Marshal(job)
 	if err != nil {
 		return nil, err
@@ -56,6 +68,7 @@ func (j *Judge) run(job rig.Job) (*rig.Finding, error) {
 	ctx, cancel := context.WithTimeout(j.ctx, maxRun)
 	defer cancel()
 	runner := exec.CommandContext(ctx, j.compiler.Runner(), string(encodedJob), verdictFile)
+	runner.Env = append(runner.Environ(), "TMPDIR="+dir) // The temporary files of a solution are deleted with dir.
 	runner.Stdout, runner.Stderr = output, output
 	exitErr := runner.Run()
 	if ctx.Err() != nil {
@@ -68,7 +81,7 @@ func (j *Judge) run(job rig.Job) (*rig.Finding, error) {
 	verdict, err := os.ReadFile(verdictFile)
 	if err != nil || len(verdict) == 0 {
 		printed, _ := os.ReadFile(output.Name()) // Without the output, the exit status must explain the crash.
-		return nil, explainCrash(string(printed), exitErr)
+		return nil, gotool.Unexplained{Err: &crash{output: string(printed), exitErr: exitErr}}
 	}
 	var finding *rig.Finding
 	err = json.Unmarshal(verdict, &finding)
@@ -82,22 +95,29 @@ var (
 	replayLine = regexp.MustCompile(`^go test .*`)
 )
 
-// explainCrash says why the runner ended without a verdict.
-func explainCrash(output string, exitErr error) error {
+// crash is the error of a runner that has ended without a verdict.
+type crash struct {
+	output  string
+	exitErr error
+}
+
+func (c *crash) Unwrap() error { return c.exitErr }
+
+func (c *crash) Error() string {
 	var why string
-	switch line := crashLine.FindString(output); {
+	switch line := crashLine.FindString(c.output); {
 	case line != "":
 		why = line
-	case exitErr != nil:
-		why = exitErr.Error()
+	case c.exitErr != nil:
+		why = c.exitErr.Error()
 	default:
 		why = "exit status 0"
 	}
 	if strings.Contains(why, "stack overflow") {
 		why += ". Does a function call itself without end?"
 	}
-	if command := replayLine.FindString(output); command != "" {
+	if command := replayLine.FindString(c.output); command != "" {
 		why += fmt.Sprintf(" (in the simulator: %s)", command)
 	}
-	return fmt.Errorf("your code ended the process%s: %s", rig.Where(output), why)
+	return fmt.Sprintf("your code ended the process%s: %s", rig.Where(c.output), why)
 }

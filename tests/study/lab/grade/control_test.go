@@ -1,0 +1,160 @@
+package main
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"dbdb/tests/testkit/gotool"
+)
+
+var controlsFlag = flag.Bool("controls", false, "test the controls, each of which builds a second program")
+
+// newCorrectStudent skips the test without -controls.
+func newCorrectStudent(t *testing.T) string {
+	if !*controlsFlag {
+		t.Skip("needs -controls")
+	}
+	return newStudent(t, ownFiles...)
+}
+
+// interceptGo runs a shell script before each go command whose arguments match a pattern. In the script, $program is
+// the last argument, which is the output of a build.
+func interceptGo(t *testing.T, pattern, script string) {
+	realGo, err := exec.LookPath("go")
+	require.NoError(t, err)
+	const wrapper = "#!/bin/sh\nfor program; do :; done\ncase $* in %s) %s;; esac\nexec '%s' \"$@\"\n"
+	tools := t.TempDir()
+	require.NoError(t, os.WriteFile(tools+"/go", fmt.Appendf(nil, wrapper, pattern, script, realGo), 0o700))
+	t.Setenv("PATH", tools+":"+os.Getenv("PATH"))
+}
+
+// buildCrashingProgram is a script for interceptGo.
+const buildCrashingProgram = `printf '#!/bin/sh\necho cannot map memory; exit 66' >"$program"; chmod +x "$program"; exit`
+
+func TestControlThatFailsGivesNoGradeAndShowsItsOutput(t *testing.T) {
+	for message, script := range map[string]string{
+		"link: file too large": "echo 'link: file too large'; exit 1",
+		"cannot map memory":    buildCrashingProgram,
+	} {
+		t.Run(message, func(t *testing.T) {
+			folder := newCorrectStudent(t)
+			interceptGo(t, "test*", script)
+
+			_, err := grade(t.Context(), folder, firstPart)
+
+			assert.True(t, gotool.IsFault(err))
+			assert.ErrorContains(t, err, message)
+		})
+	}
+}
+
+func TestControlFindsARaceDetectorThatCannotStart(t *testing.T) {
+	folder := newCorrectStudent(t)
+	interceptGo(t, "*-race=true*", buildCrashingProgram)
+
+	r, err := grade(t.Context(), folder, firstPart)
+
+	require.NoError(t, err)
+	assert.EqualValues(t, 25, r.Score)
+	assert.Regexp(t, "Not checked: data races.*cannot map memory", r.Output)
+}
+
+func TestControlLetsADataRaceCount(t *testing.T) {
+	folder := newCorrectStudent(t)
+	t.Setenv("CGO_ENABLED", "1")
+	writeFile(t, folder, "added.go", `package main
+		import "time"
+		var shared int
+		func init() { go func() { shared++ }(); time.Sleep(time.Millisecond); shared++ }`)
+
+	r, err := grade(t.Context(), folder, firstPart)
+
+	require.NoError(t, err)
+	require.NotContains(t, r.Output, "Not checked")
+	assert.Equal(t, []float64{10, 0}, scores(r))
+	assert.Contains(t, r.Tests[1].Output, "No data races")
+}
+
+func TestControlRunsOnceAndLetsAStudentsOwnFailureCount(t *testing.T) {
+	for message, code := range map[string]string{
+		"found packages": "package other",
+		"panic: mine":    `package main; func init() { panic("mine") }`,
+		"signal: killed": `package main; import "syscall"; func init() { syscall.Kill(syscall.Getpid(), syscall.SIGKILL) }`,
+	} {
+		t.Run(message, func(t *testing.T) {
+			folder := newCorrectStudent(t)
+			writeFile(t, folder, "added.go", code)
+			log := filepath.Join(t.TempDir(), "log")
+			interceptGo(t, "run*", "echo handout >>'"+log+"'")
+
+			r, err := grade(t.Context(), folder, firstPart)
+
+			require.NoError(t, err)
+			assert.Zero(t, r.Score)
+			assert.Contains(t, fmt.Sprint(r), message)
+			handouts, err := os.ReadFile(log)
+			require.NoError(t, err)
+			assert.Equal(t, 2, strings.Count(string(handouts), "handout"), "one is the student's, and one the control's")
+		})
+	}
+}
+
+func TestControlForgivesABuildThatFailsOnce(t *testing.T) {
+	folder := newCorrectStudent(t)
+	marker := filepath.Join(t.TempDir(), "failed")
+	interceptGo(t, "test*", "mkdir '"+marker+"' 2>/dev/null && exit 1")
+
+	r, err := grade(t.Context(), folder, firstPart)
+
+	require.NoError(t, err)
+	assert.EqualValues(t, 25, r.Score)
+}
+
+func TestControlIsNotNeededForAWorkerThatIsKilledOnce(t *testing.T) {
+	folder := newCorrectStudent(t)
+	marker := filepath.Join(t.TempDir(), "killed")
+	writeFile(t, folder, "added.go", fmt.Sprintf(`package main
+		import "syscall"
+		func init() {
+			if syscall.Mkdir(%q, 0o700) == nil {
+				syscall.Kill(syscall.Getpid(), syscall.SIGKILL)
+			}
+		}`, marker))
+
+	r, err := grade(t.Context(), folder, firstPart)
+
+	require.NoError(t, err)
+	assert.DirExists(t, marker)
+	assert.EqualValues(t, 25, r.Score)
+}
+
+func TestPauseOfTheClockExtendsTheLimitByAtMostTheControlTime(t *testing.T) {
+	const limit = 7 * time.Minute
+	for pause, want := range map[time.Duration]time.Duration{
+		time.Minute:     limit + time.Minute,
+		5 * time.Minute: limit + controlTime,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			ctx, clock := startClock(t.Context(), limit)
+			defer clock.stop()
+
+			clock.pause()
+			time.Sleep(pause)
+			clock.resume()
+			<-ctx.Done()
+
+			assert.Equal(t, want, time.Since(began))
+		})
+	}
+}
