@@ -115,7 +115,7 @@ func TestEachTargetStopsAtAnEmptyExerciseOrIsExempt(t *testing.T) {
 
 func TestOnlyAFailingVerdictNamesTheChangedCode(t *testing.T) {
 	const changes = "run ./tests/study/learn -changes"
-	for _, target := range []string{"sim", "explore", "partition"} {
+	for _, target := range []string{"sim", "explore", "partition", "quick", "test"} {
 		failing := makeInCourse(t, `[ "$2" = ./tests/study/learn ]`, target)
 
 		assert.Error(t, failing.Run(), target)
