@@ -7,6 +7,8 @@ import { clock } from './format.js'
 
 export function showHeader(report) {
   showSummary(report.summary)
+  // The figures replace the button for a token, or the links to other nodes.
+  if ($('about').contains(document.activeElement)) $('prefix').focus()
   $('about').textContent = clusterFigures(report).join(' · ')
 }
 

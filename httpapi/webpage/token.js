@@ -7,7 +7,7 @@
 // A browser that already knows a valid token answers the node within this time, without a prompt.
 const silentAnswerMillis = 1000
 
-let prompt // the result of the request in flight, if any
+let pendingRequest // the result of the request in flight, if any
 let mayPrompt = true
 
 export class TokenError extends Error {
@@ -22,9 +22,9 @@ export function allowPrompt() {
 // renewToken reports whether the browser has a valid token now. It does not wait for a user who is still typing.
 export async function renewToken(url) {
   if (!mayPrompt) return false
-  prompt ??= sendChallengedRequest(url)
+  pendingRequest ??= sendChallengedRequest(url)
   const timeout = new Promise((resolve) => setTimeout(resolve, silentAnswerMillis, false))
-  return Promise.race([prompt, timeout])
+  return Promise.race([pendingRequest, timeout])
 }
 
 // sendChallengedRequest has no timeout, because the user may need minutes to find the token.
@@ -33,6 +33,6 @@ async function sendChallengedRequest(url) {
   const response = await fetch(url, options).catch(() => undefined)
   const isAccepted = response?.ok === true
   mayPrompt = isAccepted // A cancelled prompt must not come back by itself.
-  prompt = undefined
+  pendingRequest = undefined
   return isAccepted
 }

@@ -39,6 +39,7 @@ func (v visitor) tap(x, y float64) {
 
 func TestUnfinishedGesturesMakeNoMove(t *testing.T) {
 	v := visit(t, serveHere(t)+electedLeader)
+	v.Press("Tab") // A key that is held must have gone down on this page.
 	ring := v.Find("#ring")
 	x, y := ring.Centre()
 	left := ring.X + 5
@@ -59,6 +60,13 @@ func TestUnfinishedGesturesMakeNoMove(t *testing.T) {
 			v.EndDrag("left", left, y)
 			v.value("document.querySelector('#ring').style.translate = '', ''")
 		},
+		"a held Enter on a link": func() {
+			v.Read("document.querySelector('.link').dispatchEvent(new KeyboardEvent('keydown', { bubbles: true, key: 'Enter', repeat: true }))", new(bool))
+		},
+		"a click that dismisses a menu": func() {
+			v.Click("[data-menu=n2]")
+			v.Click(".link")
+		},
 		"Shift with an arrow": func() { v.Press("Shift+ArrowRight") },
 		// The browser sends no click for such a finger.
 		"a finger that stops a scrolling page": func() {
@@ -72,23 +80,25 @@ func TestUnfinishedGesturesMakeNoMove(t *testing.T) {
 	assert.Len(t, v.movesOf(func() { v.Drag(x, y, left, y) }), 1, "the same drag cuts if it is finished")
 }
 
-func TestDoubleClickRepeatsAMoveButDoesNotUndoIt(t *testing.T) {
+func TestQuickClicksRepeatAMoveButDoNotUndoIt(t *testing.T) {
 	address := serveHere(t)
 	for name, c := range map[string]struct {
-		first, second string // The second half lands on the button that has replaced the first.
+		first, second string // The later clicks land on the button that has replaced the first.
 		wantMoves     int
 	}{
 		"crash":     {"[data-cmd='crash n1']", "[data-cmd^='start n1']", 1},
 		"partition": {"#common [data-cmd^=cut]", "#common [data-cmd=reconnect]", 1},
 		"a link":    {".link", ".link.cut", 1},
-		"write":     {"#common [data-cmd^=set]", "#common [data-cmd^=set]", 2},
+		"write":     {"#common [data-cmd^=set]", "#common [data-cmd^=set]", 3},
 	} {
 		t.Run(name, func(t *testing.T) {
 			v := visit(t, address+electedLeader)
 
 			moves := v.movesOf(func() {
 				v.click(c.first)
-				v.EndDoubleClick(c.second)
+				v.ClickAgain(c.second, 2)
+				v.await()
+				v.ClickAgain(c.second, 3)
 			})
 
 			assert.Len(t, moves, c.wantMoves)
@@ -134,4 +144,15 @@ func TestMenuStaysOpenUntilAMoveIsChosen(t *testing.T) {
 
 	assert.Equal(t, []string{"crash n2"}, moves)
 	assert.False(t, v.sees("#servers details[open]"))
+}
+
+func TestMenuOpensAlthoughItIsRedrawnDuringTheClick(t *testing.T) {
+	v := visit(t, serveHere(t)+electedLeader)
+	x, y := v.Find("[data-menu=n2]").Centre()
+
+	v.BeginDrag("left", x, y, x, y)
+	v.value("dispatchEvent(new Event('resize')), ''")
+	v.EndDrag("left", x, y)
+
+	assert.True(t, v.sees("details[open] [data-menu=n2]"))
 }

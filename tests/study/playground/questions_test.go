@@ -89,7 +89,7 @@ func TestLinkContainsTheLogs(t *testing.T) {
 	v.awaitText("#winners", "(a), (c) and (d) can win")
 	v.CheckAccess()
 	v.click("#marked [data-of=n3]")
-	assert.Equal(t, "restart", v.focus())
+	assert.Equal(t, "(b): restart", v.focus())
 	assert.Regexp(t, `^\(c\) and \(d\) can win`, v.Text("#winners"))
 	assert.Equal(t, v.Text("#logs"), visit(t, v.value("location.href")).Text("#logs"))
 

@@ -61,12 +61,12 @@ func TestOpeningFilmCanBePaused(t *testing.T) {
 	v := visit(t, serveHere(t))
 	const picture = "document.querySelector('#ring').innerHTML"
 
-	v.Click("#still")
+	v.Click("#pause-film")
 	v.value("window.paused = " + picture)
 	v.outlastTimers(1500) // No step is shown for longer.
 	assert.Equal(t, v.value("paused"), v.value(picture))
 
-	v.Click("#still")
+	v.Click("#pause-film")
 	v.Await(picture + " !== paused")
 }
 

@@ -67,9 +67,15 @@ func (p *Page) Click(selector string) {
 // EndDoubleClick lets the second half of a double click land on an element.
 func (p *Page) EndDoubleClick(selector string) {
 	p.t.Helper()
+	p.ClickAgain(selector, 2)
+}
+
+// ClickAgain lets a later click of a quick series land on an element. number counts the clicks of the series.
+func (p *Page) ClickAgain(selector string, number int) {
+	p.t.Helper()
 	x, y := p.Find(selector).Centre()
-	p.mouse("mousePressed", "left", x, y, 2)
-	p.mouse("mouseReleased", "left", x, y, 2)
+	p.mouse("mousePressed", "left", x, y, number)
+	p.mouse("mouseReleased", "left", x, y, number)
 }
 
 // Drag presses the mouse at one point and releases it at another.

@@ -18,39 +18,50 @@ let actions
 // may replace a control before the release, and the browser then sends it no click. So a press remembers its control.
 let press = null
 
-// lastMeaning is what the previous press has meant, and isStray is set if the latest press must be ignored.
-let lastMeaning
+// firstMeaning is what the first click of a double click has meant.
+let firstMeaning
+// isStray is set if the latest press must be ignored.
 let isStray = false
 
-// activate calls the handler of a control. The browser itself handles links and menus.
+// activate calls the handler of a control. The browser itself handles links.
 function activate(control) {
   const name = control && !control.disabled && Object.keys(actions).find((key) => key in control.dataset)
   if (!name) return
-  closeMenus()
+  if (name !== 'menu') closeMenus()
   actions[name](control.dataset[name])
 }
 
 function onPointerDown(event) {
+  dropPress()
+  const isInPicture = $('ring').contains(event.target)
+  const dismissesMenu = closeMenus({ except: event.target }) && isInPicture
   const isSecondFinger = event.pointerType === 'touch' && !event.isPrimary
+  if (event.button !== 0 || isSecondFinger || dismissesMenu) return
+
   const control = event.target.closest(controls)
   // A finger does not cut, because its swipe scrolls.
-  const mayCut = event.pointerType !== 'touch' && $('ring').contains(event.target) && !isWatching()
-  dropPress()
-  if (event.button === 0 && !isSecondFinger) press = { event, control, mayCut, visit: currentVisit() }
+  const mayCut = event.pointerType !== 'touch' && isInPicture && !isWatching()
   // The clock stops at the press, because the message might arrive before the release.
-  if (play.mode === 'running' && control?.matches('.packet, .halo')) actions.pause()
-  closeMenus({ except: event.target })
+  const stopsClock = play.mode === 'running' && control?.matches('.packet, .halo')
+  press = { event, control, mayCut, stopsClock, visit: currentVisit() }
+  if (stopsClock) actions.pause()
 }
 
-// meaningOf returns what a control is for, such as "crash" or "write", but not the value that it would write.
-const meaningOf = (control) => control?.dataset.inspect ?? control?.textContent.split(' ')[0]
+// The browser cancels a press when the finger begins to scroll.
+function onPointerCancel() {
+  if (press?.stopsClock) actions.toggle()
+  dropPress()
+}
 
-// The second half of a double click may repeat the first, but must not do anything else: "crash" has become "start" by
-// then. Only mouse events count the clicks, and the browser sends them for taps too.
+// meaningOf returns what a control does. For a move, that is only the command's name, because each write has a new value.
+const meaningOf = (control) => control?.dataset.cmd?.split(' ')[0] ?? JSON.stringify({ ...control?.dataset })
+
+// The later clicks of a double or triple click may repeat the first, but must not do anything else: "crash" has become
+// "start" by then. Only mouse events count the clicks, and the browser sends them for taps too.
 function onMouseDown(event) {
   const meaning = meaningOf(press?.control)
-  isStray = event.detail > 1 && meaning !== lastMeaning
-  lastMeaning = meaning
+  if (event.detail <= 1) firstMeaning = meaning
+  isStray = meaning !== firstMeaning
   if (isStray) dropPress()
 }
 
@@ -72,6 +83,7 @@ function onPointerUp(event) {
 
 function onClick(event) {
   const isFromKeyboard = event.detail === 0 // That includes a click by a screen reader or by code.
+  if (event.target.closest('[data-menu]')) event.preventDefault() // Its action opens the menu.
   if (isFromKeyboard) activate(event.target.closest(controls))
   else if (isStray) event.preventDefault()
   else if (press) completePress()
@@ -99,15 +111,18 @@ let visitOfKey = currentVisit()
 function onKeyDown(event) {
   if (!event.repeat) visitOfKey = currentVisit()
   if ($('stage').hidden || $('test').open || event.ctrlKey || event.metaKey || event.altKey) return
-  if (event.repeat && visitOfKey.isOver) {
+  const { key, target } = event
+  const isPress = key === 'Enter' || key === ' '
+  // A key that is held on a move would undo it, as a double click would.
+  const repeatsMove = isPress && target.matches('[data-cmd]')
+  if (event.repeat && (visitOfKey.isOver || repeatsMove)) {
     event.preventDefault() // Otherwise Enter would press the focused button.
     return
   }
-  const { key, target } = event
   const isSpaceOnControl = key === ' ' && target.matches('button, summary, a')
   // With Shift, the navigation keys select text or scroll.
   const navigates = key in navigationKeys && !event.shiftKey && !isSpaceOnControl
-  if (target.matches('[role=button]') && (key === 'Enter' || key === ' ')) {
+  if (target.matches('[role=button]') && isPress) {
     // The links, messages and servers in the picture act as buttons, but they are SVG elements, so the browser
     // does not activate them on Enter or Space.
     event.preventDefault()
@@ -139,6 +154,7 @@ export function listenForGestures(handlers) {
   addEventListener('pointerup', onPointerUp)
   addEventListener('click', onClick)
   addEventListener('keydown', onKeyDown)
+  addEventListener('pointercancel', onPointerCancel)
   // In these cases, the page never sees the release.
-  for (const type of ['pointercancel', 'contextmenu', 'blur']) addEventListener(type, dropPress)
+  for (const type of ['contextmenu', 'blur']) addEventListener(type, dropPress)
 }

@@ -32,13 +32,21 @@ export function serverMoves(number, nextCommand) {
     inMenu.length > 0 && el('details', { open: isOpen }, summary, el('div', {}, inMenu.map(button))))
 }
 
-// closeMenus closes the servers' menus, except for a menu that contains the given element.
+// closeMenus closes the servers' menus, except for a menu that contains the given element. It reports whether it closed any.
 export function closeMenus({ except = null } = {}) {
-  for (const menu of document.querySelectorAll('#servers details[open]')) {
-    if (menu.contains(except)) continue
+  const menus = [...document.querySelectorAll('#servers details[open]')].filter((menu) => !menu.contains(except))
+  for (const menu of menus) {
     if (menu.contains(document.activeElement)) menu.querySelector('summary').focus({ preventScroll: true })
     menu.open = false
   }
+  return menus.length > 0
+}
+
+// toggleMenu finds a server's menu by its name, because the clock may have redrawn the menu since the press began.
+export function toggleMenu(name) {
+  const menu = document.querySelector(`[data-menu=${name}]`)?.parentElement
+  closeMenus({ except: menu })
+  menu?.toggleAttribute('open')
 }
 
 // movesSwitch returns a button that shows or hides the moves in a scenario.

@@ -10,7 +10,7 @@ let isPaused = false
 
 export function toggleOpening() {
   isPaused = !isPaused
-  $('still').textContent = isPaused ? 'Play the film' : 'Pause the film'
+  $('pause-film').textContent = isPaused ? 'Play the film' : 'Pause the film'
 }
 
 // millisOf returns how long a step is shown. The film waits for the reader of a new text, and hurries while the
@@ -26,7 +26,8 @@ function show(at) {
   fill('subtitle', play.film.steps.findLast((step, k) => k <= at && step.note).note)
 }
 
-// advance draws the current step after it has played for some time, or else the next step. It returns the time of the drawn step.
+// advance draws the current step after it has played for some time, or else the next step. It returns how long the drawn
+// step has played.
 function advance(millis) {
   const { steps } = play.film
   if (millis >= millisOf(steps[play.at])) {
