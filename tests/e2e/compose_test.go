@@ -57,10 +57,11 @@ func (c *composition) recoverTwice() {
 	c.run("rm", "-s", "-f", "node1")
 	shell(c.t, "docker", "volume", "rm", c.project+"_node1")
 	blocks := shellBlock.FindAllStringSubmatch(manualSection(c.t, "deployment.md", "Recovery with Compose"), -1)
-	require.Len(c.t, blocks, 4)
-	printPlans, recoverNode2, startOthers, putBackNode3 := blocks[0][1], blocks[1][1], blocks[2][1], blocks[3][1]
+	require.Len(c.t, blocks, 5)
+	exportAll, printPlans := blocks[0][1], blocks[1][1]
+	recoverNode2, startOthers, putBackNode3 := blocks[2][1], blocks[3][1], blocks[4][1]
 
-	plans, _ := c.script("set +e\n" + printPlans).CombinedOutput() // A plan exits with 2.
+	plans, _ := c.script("set +e\n" + exportAll + printPlans).CombinedOutput() // node1 has no keys, and a plan exits with 2.
 	require.Equal(c.t, 2, strings.Count(string(plans), "last log entry"), "%s", plans)
 	exports, _ := filepath.Glob(filepath.Join(c.dir, "node2-*.jsonl"))
 	require.Len(c.t, exports, 1)
