@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	// watchSilence is how long a watch waits for a node's keep-alive, which is due every 5 s.
+	// watchSilence is how long a watch waits for a node's keep-alive, which is due every 4 s.
+	// Older nodes send one every 5 s.
 	watchSilence   = 8 * time.Second
 	reconnectPause = 100 * time.Millisecond
 )

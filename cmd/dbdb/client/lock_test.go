@@ -125,7 +125,7 @@ func TestLockWaitsForItsHolder(t *testing.T) {
 	begin := time.Now()
 	n.ok("del", "job")
 	assert.Zero(t, <-ended, errs.String())
-	assert.Less(t, time.Since(begin), 4*time.Second, "the waiter must wake before the next keep-alive, which takes 5 s")
+	assert.Less(t, time.Since(begin), 3*time.Second, "the waiter must wake before the next keep-alive, which takes 4 s")
 }
 
 func TestWaitLimitsTheWait(t *testing.T) {

@@ -58,7 +58,7 @@ func TestQuietWatchGetsMarkersWhileOtherKeysChange(t *testing.T) {
 		index := requireMarker(t, lines)
 		waited := time.Since(begin).Round(100 * time.Millisecond)
 
-		const keepAliveInterval = 5 * time.Second
+		const keepAliveInterval = 4 * time.Second // Python's httpx drops a watch that is silent for 5 s.
 		assert.Greater(t, index, before, "the marker's index must include the writes to other keys")
 		assert.Equal(t, keepAliveInterval, waited, "writes to other keys must not cause an early marker")
 	})
