@@ -69,11 +69,14 @@ func TestExportKeepsTheACL(t *testing.T) {
 	})
 }
 
+func acceptAnyFile(string) error { return nil }
+
 func TestReplacedFileInheritsNoACLFromItsDirectory(t *testing.T) {
 	old, _ := createWithMode(t, 0o640)
 	shareWithOneUser(t, filepath.Dir(old.Name()), "system.posix_acl_default")
+	writeNothing := func(io.Writer) error { return nil }
 
-	err := replaceFile(old.Name(), io.Discard, func(*os.File) error { return nil })
+	err := replaceFile(old.Name(), io.Discard, writeNothing, acceptAnyFile)
 
 	require.NoError(t, err)
 	assert.Nil(t, aclOf(t, old.Name()))
@@ -82,9 +85,9 @@ func TestReplacedFileInheritsNoACLFromItsDirectory(t *testing.T) {
 func TestBackupKeepsTheACLOfAFileThatIsRenamedMeanwhile(t *testing.T) {
 	old, _ := createWithMode(t, 0o600)
 	acl := shareWithOneUser(t, old.Name(), aclAttribute)
-	rotate := func(*os.File) error { return os.Rename(old.Name(), old.Name()+".yesterday") }
+	rotate := func(io.Writer) error { return os.Rename(old.Name(), old.Name()+".yesterday") }
 
-	err := replaceFile(old.Name(), io.Discard, rotate)
+	err := replaceFile(old.Name(), io.Discard, rotate, acceptAnyFile)
 
 	require.NoError(t, err)
 	assert.Equal(t, acl, aclOf(t, old.Name()))

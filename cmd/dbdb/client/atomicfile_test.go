@@ -1,17 +1,43 @@
 package client
 
 import (
+	"errors"
 	"io"
 	"io/fs"
 	"os"
 	"syscall"
 	"testing"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
-// This file tests the permissions of a replaced file where chmod or chown is denied, as on a network share.
+// This file tests replacing a file on a network share, which may deny chmod, chown, or reading during a write.
+
+// An rclone mount cannot read a file that is open for writing.
+func TestNewFileIsClosedBeforeItIsChecked(t *testing.T) {
+	path := testkit.TempFile(t, "all", "old")
+	var newFile io.Writer
+	write := func(w io.Writer) error {
+		newFile = w
+		_, err := io.WriteString(w, "new")
+		return err
+	}
+	errRejected := errors.New("rejected")
+	check := func(newPath string) error {
+		_, err := io.WriteString(newFile, "more")
+		assert.ErrorIs(t, err, os.ErrClosed)
+		assert.Equal(t, "new", readFile(t, newPath))
+		return errRejected
+	}
+
+	err := replaceFile(path, io.Discard, write, check)
+
+	assert.ErrorIs(t, err, errRejected)
+	assert.Equal(t, "old", readFile(t, path))
+}
 
 type fileWithoutChmod struct{ *os.File }
 

@@ -196,6 +196,15 @@ func TestEmptyExportKeepsACompressedBackup(t *testing.T) {
 	})
 }
 
+// On cloud storage, a file may open and then fail to be read. A directory behaves in the same way.
+func TestFailedReadPreventsAReplacement(t *testing.T) {
+	readable := testkit.TempFile(t, "all", `{"key":"x","value":"1","index":3}`+"\n")
+	unreadable := t.TempDir()
+
+	assert.ErrorIs(t, checkReplacement(unreadable, readable), syscall.EISDIR, "the old backup is unreadable")
+	assert.ErrorIs(t, checkReplacement(readable, unreadable), syscall.EISDIR, "the new backup is unreadable")
+}
+
 func TestForcedExportReplacesTheBackupOfAnotherCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := testkit.TempFile(t, "all", nodeWith(t, "a").ok("export"))
