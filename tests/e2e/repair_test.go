@@ -156,7 +156,7 @@ func repair(t *testing.T, servers []*server, text string) {
 		return
 	}
 	if strings.Contains(text, "(#quorum-loss)") {
-		recoverSurvivor(t, servers, servers[0])
+		recoverSurvivor(t, servers, servers[0]) // This survivor has restarted without a quorum, so it cannot export.
 		return
 	}
 	text = strings.ReplaceAll(text, "NEW_HOST", "127.0.0.1")
@@ -183,31 +183,31 @@ func repair(t *testing.T, servers []*server, text string) {
 	}
 }
 
+// recoveryStep returns the command or the flags that a step of the manual's recovery has for server s.
+func recoveryStep(t *testing.T, number string, s, survivor *server) string {
+	section := manualSection(t, "backup.md", "Quorum loss")
+	words := find(t, "(?m)^"+number+`\. .*?`+"`(.*?)`", section)
+	placeholders := strings.NewReplacer("DIR", s.data(), "RECOVERED", survivor.address(),
+		"ADDRESS", s.address(), "NEW_FILE", s.data()+".jsonl")
+	return placeholders.Replace(strings.Join(words, " "))
+}
+
 // recoverSurvivor recovers a server and lets the others join it, with the commands and flags of the manual's steps.
 func recoverSurvivor(t *testing.T, servers []*server, survivor *server) {
-	section := manualSection(t, "backup.md", "Quorum loss")
-	step := func(number string, s *server) string {
-		words := find(t, "(?m)^"+number+`\. .*?`+"`(.*?)`", section)
-		return strings.NewReplacer("DIR", s.data(), "RECOVERED", survivor.address(),
-			"ADDRESS", s.address(), "NEW_FILE", s.name+".jsonl").Replace(strings.Join(words, " "))
-	}
-	if survivor.isUp() {
-		runCommand(t, servers, step("1", survivor))
-	}
 	for _, s := range servers {
 		if s.isUp() {
 			s.stop()
 		}
 	}
-	runCommand(t, servers, step("4", survivor))
+	runCommand(t, servers, recoveryStep(t, "4", survivor, survivor))
 	others := without(servers, survivor)
 	for _, s := range others {
 		require.NoError(t, os.MkdirAll(s.data(), 0o700)) // The disk may have been replaced.
-		runCommand(t, servers, step("5", s))
+		runCommand(t, servers, recoveryStep(t, "5", s, survivor))
 	}
 	survivor.start()
 	for _, s := range others {
-		s.flags(strings.Fields(step("7", s))...)
+		s.flags(strings.Fields(recoveryStep(t, "7", s, survivor))...)
 		s.start()
 	}
 }
@@ -219,9 +219,11 @@ func TestRecoveryOfANodeThatJoinedLeadsToOneCluster(t *testing.T) {
 	servers[2].set("early", "kept")
 	require.Equal(t, "kept", servers[2].get("early"))
 
+	runCommand(t, servers, recoveryStep(t, "1", servers[2], servers[2]))
 	recoverSurvivor(t, servers, servers[2])
 
 	awaitVoters(servers)
+	assert.Contains(t, readFile(t, servers[2].data()+".jsonl"), `"early"`, "the export of step 1")
 	assert.Equal(t, "kept", servers[0].get("early"))
 	assert.FileExists(t, filepath.Join(servers[0].data()+".old", "identity.json"))
 }
