@@ -16,9 +16,9 @@ func TestOversizedCommandDoesNotBlockLaterCommands(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := simnet.New(1)
 		defer network.Close()
-		servers := []*server{newServer(1), newServer(2)}
+		servers := newCluster(t, "ours", 2)
 		for _, s := range servers {
-			s.start(t, network, []raft.Member{member(1), member(2)})
+			s.start(t, network)
 		}
 		leader := awaitLeader(t, servers)
 		limit := new(rpc.Client).MaxCommandBytes()
@@ -34,15 +34,15 @@ func TestOnlyMemberAcceptsAnOversizedCommand(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := simnet.New(1)
 		defer network.Close()
-		founder, newcomer := newServer(1), newServer(2)
-		founder.start(t, network, []raft.Member{member(1)})
+		founder := newCluster(t, "ours", 1)[0]
+		founder.start(t, network)
 		leader := awaitLeader(t, []*server{founder})
 		_, err := leader.Apply(t.Context(), make([]byte, rpc.MaxFrameBytes))
 		require.NoError(t, err)
 
 		// The command triggers a snapshot, from which a later member catches up.
-		newcomer.cluster = defaultName([]raft.Member{member(1)})
-		newcomer.start(t, network, nil)
+		newcomer := newServer(t, 2, "ours", nil)
+		newcomer.start(t, network)
 		require.NoError(t, leader.AddLearner(t.Context(), member(2)))
 		time.Sleep(10 * time.Second)
 		require.EqualValues(t, 1, newcomer.counter.Load())

@@ -8,12 +8,20 @@
 //	curl localhost:8222
 //
 // Only the leader accepts increments; followers respond with its name.
+//
+// Run all servers in one folder, because the first start there creates the data directories of all
+// of them. A program for several machines must instead call createCluster in a step of its own, and
+// move each directory to its machine. Otherwise each machine picks another random name, and no
+// cluster forms.
+//
+// Never start a server from an old copy of its directory. The server would have forgotten votes and
+// acknowledgments, so the cluster could lose writes.
 package main
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
-	"hash/fnv"
 	"io"
 	"log"
 	"log/slog"
@@ -23,6 +31,7 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"dbdb/raft"
 	"dbdb/raft/node"
@@ -59,17 +68,79 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
+	if err := createClusterOnce(members); err != nil {
+		log.Fatal(err)
+	}
 	serve := func(n *node.Node, c *counter) error { return serveHTTP(self.HTTPAddr, n, c) }
-	log.Fatal(run(machine{disk: wal.OS{}, port: port}, defaultName(members), self, members, serve))
+	log.Fatal(run(machine{disk: wal.OS{}, port: port}, self.ID, serve))
 }
 
-// defaultName derives a cluster's name from its founders, which every founder must list in the same order.
-func defaultName(founders []raft.Member) string {
-	hash := fnv.New64a()
-	for _, founder := range founders {
-		fmt.Fprintln(hash, founder.ID, founder.RaftAddr)
+// createClusterOnce creates the cluster, unless one of the servers has data in the current folder.
+func createClusterOnce(members []raft.Member) error {
+	lock, err := lockFolder()
+	if err != nil {
+		return err
 	}
-	return fmt.Sprintf("%016x", hash.Sum64())
+	defer lock.Close()
+	for _, member := range members {
+		files, err := os.ReadDir(string(member.ID))
+		if err != nil && !errors.Is(err, os.ErrNotExist) {
+			return err
+		}
+		if len(files) > 0 {
+			return nil
+		}
+	}
+	return createCluster(members)
+}
+
+// lockFolder makes servers that start at the same moment take turns.
+func lockFolder() (io.Closer, error) {
+	for {
+		lock, err := wal.OS{}.Lock("counter.lock")
+		if _, held := errors.AsType[*wal.LockedError](err); !held {
+			return lock, err
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
+}
+
+// createCluster creates the directories of all founders together. A single server must never do
+// that for itself, because it cannot tell its first start from the loss of its data.
+//
+// Servers reject the messages of a cluster with another name. The name is random, so that servers
+// from two calls of createCluster never mix, even if they have the same IDs and addresses.
+func createCluster(founders []raft.Member) error {
+	cluster := rand.Text()
+	for _, founder := range founders {
+		if err := createDirectory(wal.OS{}, founder.ID, cluster, founders); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// createDirectory creates a server's data directory. A server that joins an existing cluster has no
+// founders, and needs an ID that the cluster has never used.
+func createDirectory(disk wal.FS, id raft.NodeID, cluster string, founders []raft.Member) error {
+	if cluster == "" || len(cluster) > rpc.MaxClusterBytes {
+		return fmt.Errorf("the cluster's name must have 1 to %d bytes", rpc.MaxClusterBytes)
+	}
+	dir, err := wal.Open(disk, string(id), wal.Options{Node: string(id)})
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	if dir.Identity().Cluster != "" {
+		return fmt.Errorf("%s already belongs to a cluster", id)
+	}
+	if len(founders) > 0 {
+		if err := dir.Log().Save(raft.Bootstrap(founders...)); err != nil {
+			return err
+		}
+	}
+	// The name is stored last, so a directory that has a name is complete.
+	return dir.SetCluster(cluster, false)
 }
 
 // machine is a server's disk and network. The test replaces both with simulations.
@@ -79,29 +150,25 @@ type machine struct {
 	rpc  rpc.Options
 }
 
-// run runs one server until serve returns, or its disk or port fails. A server that joins an existing
-// cluster has no founders: it waits until the leader's AddLearner names it.
-//
-// Servers reject the messages of a cluster with another name, so each cluster needs a name of its own. A server
-// stores the name at its first start, and ignores the argument cluster from then on.
-func run(m machine, cluster string, self raft.Member, founders []raft.Member, serve func(*node.Node, *counter) error) error {
-	dir, err := wal.Open(m.disk, string(self.ID), wal.Options{Node: string(self.ID)})
+// run runs one server from its directory, until serve returns, or its disk or port fails.
+func run(m machine, self raft.NodeID, serve func(*node.Node, *counter) error) error {
+	dir, err := wal.Open(m.disk, string(self), wal.Options{Node: string(self)})
 	if err != nil {
 		return err
 	}
 	defer dir.Close()
-	if dir.Identity().Cluster == "" { // the first start
-		if err := initialize(dir, cluster, founders); err != nil {
-			return err
-		}
+	if dir.Identity().Cluster == "" {
+		return fmt.Errorf("%s has no data of the cluster: its directory was lost, or was never completely created. "+
+			"To keep the count, let a server join under a new ID, as main_test.go shows. "+
+			"To begin anew at 0, stop all servers, and move all their directories out of this folder", self)
 	}
-	id := rpc.Identity{Cluster: dir.Identity().Cluster, Self: self.ID}
+	id := rpc.Identity{Cluster: dir.Identity().Cluster, Self: self}
 	slog.Info("the server starts", "id", id.Self, "cluster", id.Cluster)
 	peers := rpc.NewClient(id, m.rpc)
 	defer peers.Close()
 	var c counter
 	n, err := node.Open(node.Config{
-		Raft: raft.Config{ID: self.ID}, StateMachine: &c, Transport: peers, Logger: slog.Default(),
+		Raft: raft.Config{ID: self}, StateMachine: &c, Transport: peers, Logger: slog.Default(),
 		Log: dir.Log(), Snapshots: dir.Snapshots(), Restored: dir.Log().Restored(),
 	})
 	if err != nil {
@@ -119,19 +186,6 @@ func run(m machine, cluster string, self raft.Member, founders []raft.Member, se
 	case <-n.Done(): // its disk failed
 		return n.Close()
 	}
-}
-
-// initialize stores the founders and the cluster's name in a new data directory.
-func initialize(dir *wal.Dir, cluster string, founders []raft.Member) error {
-	if cluster == "" || len(cluster) > rpc.MaxClusterBytes {
-		return fmt.Errorf("the cluster's name must have 1 to %d bytes", rpc.MaxClusterBytes)
-	}
-	if len(founders) > 0 { // all founders save the same members
-		if err := dir.Log().Save(raft.Bootstrap(founders...)); err != nil {
-			return err
-		}
-	}
-	return dir.SetCluster(cluster, false)
 }
 
 func serveHTTP(addr string, n *node.Node, c *counter) error {

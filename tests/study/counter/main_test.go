@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"testing"
@@ -19,9 +18,10 @@ import (
 
 // You can copy this test. It shows two things:
 //
-//   - To add a member, start a server with a new ID, the cluster's name and an empty log. Only the cluster's founders
-//     call raft.Bootstrap. Then call AddLearner on the leader's node. The server gets its vote once it has caught up. A
-//     server that has lost its disk must also join under a new ID; remove its old ID with RemoveServer.
+//   - To add a member, create a directory with a new ID, the cluster's name and no founders, and start the server.
+//     Each server logs that name at its start. Then call AddLearner on the leader's node. The server gets its vote once
+//     it has caught up. A server that has lost its disk must also join under a new ID; first remove its old ID with
+//     RemoveServer.
 //   - To test under faults, run inside synctest.Test, which has virtual time. Open the write-ahead log on a disk of
 //     package simdisk, and let package rpc listen and dial on a network of package simnet. For a power loss, call
 //     simnet's PowerOff and simdisk's Crash. To cut or slow links, use Network.Links.
@@ -29,10 +29,9 @@ func TestCountSurvivesPowerLossAndReachesANewMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := simnet.New(1)
 		defer network.Close()
-		founders := []raft.Member{member(1), member(2), member(3)}
-		servers := []*server{newServer(1), newServer(2), newServer(3)}
+		servers := newCluster(t, "ours", 3)
 		for _, s := range servers {
-			s.start(t, network, founders)
+			s.start(t, network)
 		}
 		_, err := awaitLeader(t, servers).Apply(t.Context(), nil)
 		require.NoError(t, err)
@@ -43,13 +42,12 @@ func TestCountSurvivesPowerLossAndReachesANewMember(t *testing.T) {
 		for _, s := range servers {
 			s.process.PowerOff()
 			s.disk.Crash(simdisk.LoseUnsynced)
-			s.start(t, network, founders)
+			s.start(t, network)
 		}
 
 		// A new member starts with the cluster's name, and without founders. The leader promotes it once it has caught up.
-		newcomer := newServer(4)
-		newcomer.cluster = defaultName(founders)
-		newcomer.start(t, network, nil)
+		newcomer := newServer(t, 4, "ours", nil)
+		newcomer.start(t, network)
 		leader := awaitLeader(t, servers)
 		require.NoError(t, leader.AddLearner(t.Context(), member(4)))
 		time.Sleep(time.Second)
@@ -65,16 +63,31 @@ func TestCountSurvivesPowerLossAndReachesANewMember(t *testing.T) {
 // server keeps its number and its disk across restarts.
 type server struct {
 	number  int
-	cluster string // the cluster's name; a founder may leave it empty
 	disk    *simdisk.Device
 	process *simnet.Process
 	node    *node.Node
 	counter *counter
 }
 
-func newServer(number int) *server {
+// newCluster does the work of createCluster, with a simulated disk for each founder.
+func newCluster(t *testing.T, cluster string, size int) []*server {
+	var founders []raft.Member
+	for number := 1; number <= size; number++ {
+		founders = append(founders, member(number))
+	}
+	var servers []*server
+	for number := 1; number <= size; number++ {
+		servers = append(servers, newServer(t, number, cluster, founders))
+	}
+	return servers
+}
+
+// newServer returns a server that has its directory, and has not started yet.
+func newServer(t *testing.T, number int, cluster string, founders []raft.Member) *server {
 	random := rand.New(rand.NewPCG(1, uint64(number)))
-	return &server{number: number, disk: simdisk.NewDevice(random, time.Millisecond)}
+	disk := simdisk.NewDevice(random, time.Millisecond)
+	require.NoError(t, createDirectory(disk.Mount(), member(number).ID, cluster, founders))
+	return &server{number: number, disk: disk}
 }
 
 func member(number int) raft.Member {
@@ -82,16 +95,15 @@ func member(number int) raft.Member {
 	return raft.Member{ID: raft.NodeID(fmt.Sprint("server", number)), RaftAddr: host + ":2221", HTTPAddr: host + ":8221"}
 }
 
-func (s *server) start(t *testing.T, network *simnet.Network, founders []raft.Member) {
+func (s *server) start(t *testing.T, network *simnet.Network) {
 	self := member(s.number)
-	cluster := cmp.Or(s.cluster, defaultName(founders))
 	s.process = network.Start(simnet.Host(s.number))
 	port, err := s.process.Listen(self.RaftAddr)
 	require.NoError(t, err)
 	m := machine{disk: s.disk.Mount(), port: port, rpc: rpc.Options{Dial: s.process.Dial}}
 	results := make(chan error, 2) // nil once the server runs, and then the result of run
 	go func() {
-		results <- run(m, cluster, self, founders, func(n *node.Node, c *counter) error {
+		results <- run(m, self.ID, func(n *node.Node, c *counter) error {
 			s.node, s.counter = n, c
 			results <- nil
 			<-t.Context().Done()
