@@ -7,7 +7,7 @@ package raft
 // has caught up.
 
 // AddLearner adds the server m as a learner. If m is already a member, only its addresses are
-// updated, and its role stays the same.
+// updated, and its role stays the same. A new server must have an empty log, or a log of this cluster.
 //
 // AddLearner returns the index and the term of the new configuration's entry. The change is
 // complete when that entry is applied.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"regexp"
 	"strings"
 	"time"
 
@@ -64,6 +65,14 @@ type Identity struct {
 	// Cluster is the cluster ID, which all members share. It has 1 to MaxClusterBytes bytes.
 	Cluster string
 	Self    raft.NodeID
+}
+
+// checkClusterID names a mistake that the peer could only report as a malformed hello.
+func checkClusterID(cluster string) error {
+	if cluster == "" || len(cluster) > MaxClusterBytes {
+		return fmt.Errorf("this server's cluster ID %q must have 1 to %d bytes", cluster, MaxClusterBytes)
+	}
+	return nil
 }
 
 // RefusedError reports that a server was reached, but one side rejected the handshake.
@@ -167,6 +176,9 @@ func readEnvelope(in *bufio.Reader) (version byte, payload []byte, err error) {
 
 // clientHandshake is the dialing side of the handshake. It sends a hello and checks the welcome.
 func clientHandshake(conn io.Writer, in *bufio.Reader, h hello, version byte) error {
+	if err := checkClusterID(h.cluster); err != nil {
+		return err
+	}
 	_, err := conn.Write(h.encode(version))
 	if errors.Is(err, io.EOF) {
 		// A write can report EOF, because the first write also runs the TLS handshake.
@@ -253,12 +265,13 @@ func serverHandshake(conn io.Writer, in *bufio.Reader, me Identity, minVersion b
 // The peer need not be a member of this server's configuration. Raft requires servers to exchange
 // votes and entries even when their configurations differ (thesis §4.1). Also, a joining server has
 // no configuration yet.
+//
+// Nodes of every release recognize the reasons for another cluster by their words, so those must stay.
 func (me Identity) reasonToReject(h hello) string {
 	switch {
-	case h.cluster != me.Cluster && h.to == me.Self:
-		// The peer knows this server's exact ID, so the two servers were once in the same cluster.
-		// This server must have left through "dbdb recover", the only way to change a server's
-		// cluster and keep its ID.
+	case me.Cluster == "":
+		return fmt.Sprintf("%s has an empty cluster ID", me.Self.Name())
+	case me.hasLeft(h):
 		theirs, ours := abbreviate(h.cluster, me.Cluster)
 		return fmt.Sprintf(`two clusters: %s left %s when it was recovered, and is in %s now. Delete nothing, and follow "dbdb help recover"`,
 			me.Self.Name(), theirs, ours)
@@ -273,17 +286,26 @@ func (me Identity) reasonToReject(h hello) string {
 	return ""
 }
 
+// randomSuffix matches the end of an ID that no unrelated cluster would also use, such as the result
+// of wal.Identity.NodeID.
+var randomSuffix = regexp.MustCompile(`\.[0-9a-f]{6,}$`)
+
+// hasLeft reports whether this server has left the cluster that a hello comes from. A peer that knows
+// this server's random ID was once in the same cluster, and "dbdb recover" is the only way to change
+// a server's cluster and keep its ID.
+func (me Identity) hasLeft(h hello) bool {
+	return h.cluster != me.Cluster && h.to == me.Self && randomSuffix.MatchString(string(me.Self))
+}
+
 // isRivalOf reports whether a hello comes from another cluster, and is addressed to this server's
 // name but to a different NodeID. See Server.OnRival.
 func (me Identity) isRivalOf(h hello) bool {
 	return h.cluster != me.Cluster && h.to.Name() == me.Self.Name() && h.to != me.Self
 }
 
-// isFromFormerLeader reports whether a hello comes from the leader of another cluster, and is
-// addressed to this server's exact NodeID. See Server.OnFormerLeader.
-func (me Identity) isFromFormerLeader(h hello) bool {
-	return h.isLeader && h.cluster != me.Cluster && h.to == me.Self
-}
+// isFromFormerLeader reports whether a hello comes from the leader of a cluster that this server has
+// left. See Server.OnFormerLeader.
+func (me Identity) isFromFormerLeader(h hello) bool { return h.isLeader && me.hasLeft(h) }
 
 // abbreviate shortens two different IDs for a log line, unless they would then look the same.
 func abbreviate(a, b string) (string, string) {
@@ -298,6 +320,9 @@ func abbreviate(a, b string) (string, string) {
 // dialing server, the server that answers, and the ID that the dialing server expects to reach.
 // Meet returns an error if either side rejects the other.
 func Meet(caller, found Identity, to raft.NodeID) error {
+	if err := checkClusterID(caller.Cluster); err != nil {
+		return err
+	}
 	var request, reply bytes.Buffer
 	h := hello{cluster: caller.Cluster, from: caller.Self, to: to}
 	request.Write(h.encode(newestVersion))

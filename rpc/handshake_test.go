@@ -74,6 +74,34 @@ func TestMeetAcceptsTheExpectedServer(t *testing.T) {
 	assert.NoError(t, err)
 }
 
+func TestUnrelatedClustersWithTheSameIDsAreNotToldOfARecovery(t *testing.T) {
+	for _, id := range []raft.NodeID{"server2", "db2.example.com", "10.0.0.2"} {
+		err := Meet(Identity{Cluster: "blue", Self: "server1"}, Identity{Cluster: "green", Self: id}, id)
+
+		require.ErrorContains(t, err, "cluster ID mismatch: server1 belongs to blue")
+	}
+}
+
+func TestServerNamesItsEmptyClusterID(t *testing.T) {
+	err := Meet(identity(node1), Identity{Self: node2}, node2)
+
+	require.ErrorContains(t, err, "node2 has an empty cluster ID")
+}
+
+func TestCallerNamesItsInvalidClusterID(t *testing.T) {
+	for _, cluster := range []string{"", strings.Repeat("x", MaxClusterBytes+1)} {
+		synctest.Test(t, func(t *testing.T) {
+			conn := newNetworkWithServer(t, stubHandler{}).connect(t)
+
+			err := conn.handshake(hello{cluster: cluster, from: node1, to: node2}, newestVersion)
+			inMemoryErr := Meet(Identity{Cluster: cluster, Self: node1}, identity(node2), node2)
+
+			require.ErrorContains(t, err, "this server's cluster ID")
+			require.Equal(t, err, inMemoryErr)
+		})
+	}
+}
+
 func TestOnRivalReportsOnlyAForeignLeaderThatDialsAFormerID(t *testing.T) {
 	// A server that loses its data keeps its name, but gets a new ID.
 	const formerID raft.NodeID = "node2.before"

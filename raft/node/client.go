@@ -134,7 +134,10 @@ func (op asLeaderOp) start(n *Node, req *requestEvent) {
 }
 
 // AddLearner adds a server, or changes a member's addresses (see raft.AddLearner). It returns when
-// the change is committed.
+// the change is committed. The leader promotes the server to a voter once it has caught up.
+//
+// The server must have an empty log, or a log of this cluster. A server that has saved its own
+// [raft.Bootstrap] keeps its own history, because entries of the same index and term count as equal.
 func (n *Node) AddLearner(ctx context.Context, m raft.Member) error {
 	_, err := n.submit(ctx, addLearnerOp{m}, raft.ErrOutcomeUnknown)
 	return err

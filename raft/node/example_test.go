@@ -38,7 +38,8 @@ type server struct {
 	counter *counter
 }
 
-// startServer starts one member of a new cluster.
+// startServer starts one founder of a new cluster, on a new disk. It cannot restart a server: a restart
+// must use the server's old disk, and must not save raft.Bootstrap again.
 func startServer(id raft.NodeID, members []raft.Member, network *node.Network) server {
 	var disk node.MemoryDisk
 	if err := disk.Save(raft.Bootstrap(members...)); err != nil {

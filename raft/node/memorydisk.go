@@ -3,6 +3,7 @@ package node
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -32,11 +33,19 @@ func (d *MemoryDisk) Restored() raft.Restored {
 	return d.log
 }
 
+// SavedTerm returns the currentTerm of the newest Save, or 0 if there is none.
+func (d *MemoryDisk) SavedTerm() raft.Term { return d.Restored().Term }
+
 // Save implements Log.
 func (d *MemoryDisk) Save(saves ...raft.Save) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, s := range saves {
+		hasLog := len(d.log.Entries) > 0 || d.log.Snapshot.Index > 0
+		beginsLog := len(s.Entries) > 0 && s.Entries[0].Index == 1 && s.TruncateFrom == 0
+		if hasLog && beginsLog {
+			return errors.New("node: the disk already has a log: raft.Bootstrap belongs to the first start, when SavedTerm is 0")
+		}
 		d.log = d.log.After(s)
 		maps.DeleteFunc(d.snapshots, func(i raft.Index, _ []byte) bool { return i < s.Snapshot.Index })
 	}

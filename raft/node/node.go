@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"math/rand/v2"
@@ -22,7 +23,7 @@ type Config struct {
 	Raft         raft.Config
 	Log          Log
 	Snapshots    Snapshots
-	Restored     raft.Restored // the state that Log held when it was opened
+	Restored     raft.Restored // the state that Log holds; pass it at every start
 	Transport    replica.Transport
 	StateMachine replica.StateMachine // must be empty; Open restores the snapshot into it
 	Logger       *slog.Logger         // nil disables logging
@@ -101,6 +102,9 @@ func Open(cfg Config) (*Node, error) {
 	if cfg.Log == nil || cfg.Snapshots == nil || cfg.Transport == nil || cfg.StateMachine == nil {
 		return nil, errors.New("node: Log, Snapshots, Transport and StateMachine must be set")
 	}
+	if err := cfg.checkRestored(); err != nil {
+		return nil, err
+	}
 	if err := cfg.loadSnapshot(); err != nil {
 		return nil, err
 	}
@@ -140,6 +144,17 @@ func Open(cfg Config) (*Node, error) {
 	n.snapshots.start(&n.routines)
 	n.routines.Go(n.loop)
 	return n, nil
+}
+
+// checkRestored fails if Restored is known to be missing or outdated. The node would otherwise vote
+// as if it had never stored its entries.
+func (c Config) checkRestored() error {
+	log, ok := c.Log.(interface{ SavedTerm() raft.Term })
+	if !ok || c.Restored.Term >= log.SavedTerm() {
+		return nil
+	}
+	return fmt.Errorf("node: Config.Restored has term %d, but the Log has term %d: "+
+		"call the Log's Restored after the last Save, and pass its result", c.Restored.Term, log.SavedTerm())
 }
 
 // loadSnapshot restores the state machine from the snapshot on disk, if there is one. The replica

@@ -32,6 +32,29 @@ func TestOpenRefusesAnIncompleteConfig(t *testing.T) {
 	}
 }
 
+func TestOpenRefusesAForgottenRestored(t *testing.T) {
+	var disk MemoryDisk
+	require.NoError(t, disk.Save(raft.Bootstrap(raft.Member{ID: "n1"})))
+
+	_, err := Open(Config{
+		Raft: raft.Config{ID: "n1"}, Log: &disk, Snapshots: &disk,
+		Transport: new(Network).Transport("n1"), StateMachine: new(fakeMachine),
+	})
+
+	require.ErrorContains(t, err, "Config.Restored has term 0, but the Log has term 1")
+}
+
+func TestMemoryDiskRefusesASecondBootstrap(t *testing.T) {
+	var disk MemoryDisk
+	bootstrap := raft.Bootstrap(raft.Member{ID: "n1"})
+	require.NoError(t, disk.Save(bootstrap, raft.Save{Term: 2}))
+
+	err := disk.Save(bootstrap)
+
+	require.ErrorContains(t, err, "raft.Bootstrap belongs to the first start")
+	require.EqualValues(t, 2, disk.SavedTerm())
+}
+
 // timedMachine is a state machine that records the tick interval that it is given.
 type timedMachine struct {
 	fakeMachine

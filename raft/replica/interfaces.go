@@ -77,9 +77,11 @@ type Transport interface {
 // no fsync per command, because the log is durable.
 type StateMachine interface {
 	// Apply applies the command at index i, and returns the result for the client. The state
-	// machine may keep cmd, which never changes. Apply returns no error, because a server that
-	// skipped a command would diverge from the others. If this server cannot apply the command,
-	// Apply must panic.
+	// machine may keep cmd, but must not change it, because the log shares its bytes. The client
+	// keeps the result, so Apply must not reuse the result's buffer.
+	//
+	// Apply returns no error, because a server that skipped a command would diverge from the others.
+	// If this server cannot apply the command, Apply must panic.
 	Apply(i raft.Index, cmd []byte) (result []byte)
 
 	// Snapshot returns the current state. Another goroutine writes the returned state to disk while
@@ -90,7 +92,8 @@ type StateMachine interface {
 	Snapshot() io.WriterTo
 	// Restore reads a state that Snapshot produced. It may run on another goroutine, so it must not
 	// change the current state. It returns a function that installs the new state, and the replica
-	// calls that function on its own goroutine.
+	// calls that function on its own goroutine. The new state replaces all of the current state,
+	// which need not be empty.
 	Restore(r io.Reader) (install func(), err error)
 }
 

@@ -58,7 +58,11 @@ type Log struct {
 // maxKeptBufferBytes is the size of the largest buffer that a Log keeps for its next frame.
 const maxKeptBufferBytes = 4 << 20
 
-var errClosed = errors.New("the write-ahead log is closed")
+var (
+	errClosed          = errors.New("the write-ahead log is closed")
+	errSecondBootstrap = errors.New("refusing to write a Save: the log already has entries, and raft.Bootstrap " +
+		"belongs to the first start; skip it unless Log.SavedTerm is 0")
+)
 
 // Restored returns the persistent state that Open recovered. The state also includes any Saves
 // written since Open, such as the Save from raft.Bootstrap at the first start.
@@ -73,6 +77,9 @@ func (l *Log) Restored() raft.Restored {
 	l.restored = nil
 	return *r
 }
+
+// SavedTerm returns the currentTerm of the newest Save, or 0 if there is none.
+func (l *Log) SavedTerm() raft.Term { return l.state.term }
 
 // Write appends the Saves to the WAL, in order, as one frame. They are durable only after Sync. A
 // Save with a snapshot starts a new frame and takes longer, because Write installs the snapshot.
@@ -198,6 +205,10 @@ func (l *Log) encodeFrame(saves []raft.Save) ([]byte, error) {
 	// Growing a frame of many megabytes step by step would allocate five times its size.
 	frame := slices.Grow(l.beginFrame(len(saves)), entryBytes)
 	for _, s := range saves {
+		beginsLog := len(s.Entries) > 0 && s.Entries[0].Index == 1 && s.TruncateFrom == 0
+		if beginsLog && l.state.last.index > 0 {
+			return nil, errSecondBootstrap
+		}
 		r := l.state.recordOf(s)
 		if err := l.state.accept(r); err != nil {
 			return nil, fmt.Errorf("refusing to write a Save: %w", err)

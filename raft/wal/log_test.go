@@ -65,6 +65,24 @@ func TestRestoredIncludesTheSavesSinceOpen(t *testing.T) {
 	require.Equal(t, raft.Restored{Term: bootstrap.Term, Entries: bootstrap.Entries}, restored)
 }
 
+func TestSecondBootstrapIsNamed(t *testing.T) {
+	path := t.TempDir()
+	bootstrap := raft.Bootstrap(raft.Member{ID: "a"})
+	first, err := wal.Open(wal.OS{}, path, wal.Options{Node: "a"})
+	require.NoError(t, err)
+	require.Zero(t, first.Log().SavedTerm())
+	require.NoError(t, first.Log().Save(bootstrap, raft.Save{Term: 2}))
+	require.NoError(t, first.Close())
+	second, err := wal.Open(wal.OS{}, path, wal.Options{Node: "a"})
+	require.NoError(t, err)
+	defer second.Close()
+
+	err = second.Log().Save(bootstrap)
+
+	require.ErrorContains(t, err, "raft.Bootstrap belongs to the first start; skip it unless Log.SavedTerm is 0")
+	require.EqualValues(t, 2, second.Log().SavedTerm())
+}
+
 func TestRestoredPanicsIfCalledTwice(t *testing.T) {
 	_, dir := newDir(t, largeSegment)
 	dir.Log().Restored()
