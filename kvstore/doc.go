@@ -1,6 +1,17 @@
 // Package kvstore is the state machine behind the replicated log: an ordered map from keys to
 // values. All data is in memory.
 //
+// The dbdb server calls this package. A program that only wants to use a dbdb cluster needs package
+// [dbdb/httpapi/client] instead.
+//
+//  1. Create a [Store] with [New], and open a node (see package [dbdb/raft/node]) with the Store as its
+//     state machine. Only the node calls [Store.Apply].
+//  2. To write, pass the result of [Encode] to the node's Apply, and its result to [DecodeResult].
+//     Package [dbdb/kvstore/session] makes it safe to retry such a write.
+//  3. To read, call the node's Read, and then [Store.Get] or [Store.List].
+//
+// # Determinism
+//
 // Every replica applies the same commands in the same order, and must reach the same state. So the
 // replicated state never depends on a clock, on the network or on the iteration order of a Go map.
 // When a key expires, the leader decides that by its own clock and proposes an ordinary deletion.

@@ -1,7 +1,14 @@
-// Package raft is the Raft consensus algorithm. One server is one struct, Raft, with a method
-// for each message and each timeout. The method Effects returns what to send, save and apply, and
-// package replica executes those effects. This package has no goroutines, clock, files, sockets or
+// Package raft is the Raft consensus algorithm. It has no goroutines, clock, files, sockets or
 // randomness of its own.
+//
+// An application should start with package [dbdb/raft/node], which runs a server. From this package, it
+// needs little more than [Config], [Member], [Bootstrap] and errors such as [ErrNotLeader].
+//
+// Package [dbdb/raft/replica] calls the rest. It creates one [Raft] for each server, with [New]. It
+// then passes in each tick, message and command, as with [Raft.Tick] and [Raft.Propose]. After these
+// calls, [Raft.Effects] returns what to send, save and apply.
+//
+// # Reading order
 //
 // If Raft is new to you, follow the path in README.md. It begins with a Raft that lacks the additions
 // that production needs. Read this package with the paper beside it ("In Search of an Understandable

@@ -1,6 +1,17 @@
 // Package wal stores a server's persistent state in files. A write-ahead log (WAL) holds the state
 // of Figure 2: currentTerm, votedFor and log[]. Snapshot files hold the snapshots of §7.
 //
+// An application uses this package as the disk of a node (see package [dbdb/raft/node]):
+//
+//  1. Call [Open] with [OS], which opens a data directory or creates an empty one.
+//  2. Once, when you create the cluster, pass [raft.Bootstrap] to [Log.Save] on each founder, and then
+//     call [Dir.SetCluster]. For a server that joins later, only call SetCluster.
+//  3. At every start, check that [Dir.Identity] has a cluster, because a lost directory looks like a
+//     new one. Then give [Dir.Log], [Dir.Snapshots] and the result of [Log.Restored] to the node.
+//  4. Call [Dir.Close] after the node has stopped.
+//
+// # How the WAL works
+//
 // The Raft core describes each change to its persistent state as a raft.Save. The WAL appends
 // Saves and never edits them: even a truncation of the Raft log is one more Save. At startup, Open
 // replays the Saves to rebuild the state.
