@@ -72,6 +72,14 @@ func TestLongerListCreatesNoSecondCluster(t *testing.T) {
 	require.ErrorContains(t, startInFolder(2, threeServers), "server2 has no data")
 }
 
+func TestShorterListCreatesNoSecondCluster(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, startInFolder(1, threeServers))
+	require.NoError(t, os.RemoveAll("server1"))
+
+	require.ErrorContains(t, startInFolder(1, threeServers[:1]), "server1 has no data")
+}
+
 func TestEachCreationHasANewName(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.NoError(t, createCluster(threeServers))

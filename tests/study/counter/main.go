@@ -11,8 +11,8 @@
 //
 // Run all servers in one folder, because the first start there creates the data directories of all
 // of them. A program for several machines must instead call createCluster in a step of its own, and
-// move each directory to its machine. Otherwise each machine picks another random name, and no
-// cluster forms.
+// move each directory to its machine. Otherwise each machine picks a different random name,
+// and no cluster forms.
 //
 // Never start a server from an old copy of its directory. The server would have forgotten votes and
 // acknowledgments, so the cluster could lose writes.
@@ -28,6 +28,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -75,21 +76,17 @@ func main() {
 	log.Fatal(run(machine{disk: wal.OS{}, port: port}, self.ID, serve))
 }
 
-// createClusterOnce creates the cluster, unless one of the servers has data in the current folder.
+// createClusterOnce creates the cluster, unless the current folder has a data directory. That
+// includes the directory of a server that is not listed, because its cluster may still be alive.
 func createClusterOnce(members []raft.Member) error {
 	lock, err := lockFolder()
 	if err != nil {
 		return err
 	}
 	defer lock.Close()
-	for _, member := range members {
-		files, err := os.ReadDir(string(member.ID))
-		if err != nil && !errors.Is(err, os.ErrNotExist) {
-			return err
-		}
-		if len(files) > 0 {
-			return nil
-		}
+	identities, err := filepath.Glob("*/identity.json") // Each data directory has this file.
+	if err != nil || len(identities) > 0 {
+		return err
 	}
 	return createCluster(members)
 }
@@ -108,8 +105,8 @@ func lockFolder() (io.Closer, error) {
 // createCluster creates the directories of all founders together. A single server must never do
 // that for itself, because it cannot tell its first start from the loss of its data.
 //
-// Servers reject the messages of a cluster with another name. The name is random, so that servers
-// from two calls of createCluster never mix, even if they have the same IDs and addresses.
+// The cluster's name is its cluster ID: servers reject the messages of a cluster with another name.
+// The name is random, so that servers from two calls of createCluster never mix.
 func createCluster(founders []raft.Member) error {
 	cluster := rand.Text()
 	for _, founder := range founders {
@@ -159,7 +156,8 @@ func run(m machine, self raft.NodeID, serve func(*node.Node, *counter) error) er
 	defer dir.Close()
 	if dir.Identity().Cluster == "" {
 		return fmt.Errorf("%s has no data of the cluster: its directory was lost, or was never completely created. "+
-			"To keep the count, let a server join under a new ID, as main_test.go shows. "+
+			"A majority of the other servers can go on without it. "+
+			"To replace it, add code that lets a server join under a new ID, as main_test.go shows. "+
 			"To begin anew at 0, stop all servers, and move all their directories out of this folder", self)
 	}
 	id := rpc.Identity{Cluster: dir.Identity().Cluster, Self: self}
