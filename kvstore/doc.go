@@ -6,7 +6,7 @@
 //
 //  1. Create a [Store] with [New], and open a node (see package [dbdb/raft/node]) with the Store as its
 //     state machine. Only the node calls [Store.Apply].
-//  2. To write, pass the result of [Encode] to the node's Apply, and its result to [DecodeResult].
+//  2. To write, [Encode] a [Command], and pass it to the node's Apply. [DecodeResult] reads the response.
 //     Package [dbdb/kvstore/session] makes it safe to retry such a write.
 //  3. To read, call the node's Read, and then [Store.Get] or [Store.List].
 //

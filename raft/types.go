@@ -9,7 +9,8 @@ import (
 
 // NodeID identifies a server together with its data directory. It consists of the name that the
 // operator chose and a random suffix, as in "node2.7f3a9c". A server whose disk was wiped gets a
-// new NodeID, because it has forgotten its votes and its log (thesis §3.8).
+// new NodeID, because it has forgotten its votes and its log (thesis §3.8). An application may
+// choose its IDs in another way, provided that it never reuses one.
 type NodeID string
 
 // NewNodeID joins a name and a suffix, which must not contain a dot.

@@ -116,7 +116,7 @@ type senderKey struct {
 var _ replica.Transport = (*Client)(nil)
 
 // NewClient returns a client that identifies itself to peers as me. Before calling a peer, pass the
-// cluster's members to Configure.
+// cluster's members to Configure. A node does that for its Transport.
 func NewClient(me Identity, opts Options) *Client {
 	return &Client{
 		me:         me,

@@ -34,8 +34,9 @@ type Server struct {
 	// OnAnyRival is like OnRival, but the peer need not lead. A cluster of two has no leader once one
 	// member has lost its data.
 	OnAnyRival func(cluster string, peer raft.NodeID)
-	// OnFormerLeader is called when the leader of another cluster dials this server's random NodeID.
-	// This server has then left that cluster, as in a recovery, but the cluster works without it.
+	// OnFormerLeader is called when the leader of another cluster dials this server's exact NodeID,
+	// if that ID comes from wal.Identity.NodeID. This server has then left that cluster, as in a
+	// recovery, but the cluster works without it.
 	OnFormerLeader func(cluster string, leader raft.NodeID)
 	// OnRequest executes a request that a peer sent with Client.ClientRequest. Its done callback
 	// follows the same rules as a Handler's.

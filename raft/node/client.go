@@ -138,6 +138,7 @@ func (op asLeaderOp) start(n *Node, req *requestEvent) {
 //
 // The server must have an empty log, or a log of this cluster. A server that has saved its own
 // [raft.Bootstrap] keeps its own history, because entries of the same index and term count as equal.
+// Its state would then silently differ from the others'.
 func (n *Node) AddLearner(ctx context.Context, m raft.Member) error {
 	_, err := n.submit(ctx, addLearnerOp{m}, raft.ErrOutcomeUnknown)
 	return err

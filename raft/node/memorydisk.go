@@ -44,7 +44,7 @@ func (d *MemoryDisk) Save(saves ...raft.Save) error {
 		hasLog := len(d.log.Entries) > 0 || d.log.Snapshot.Index > 0
 		beginsLog := len(s.Entries) > 0 && s.Entries[0].Index == 1 && s.TruncateFrom == 0
 		if hasLog && beginsLog {
-			return errors.New("node: the disk already has a log: raft.Bootstrap belongs to the first start, when SavedTerm is 0")
+			return errors.New("node: the disk already has a log: raft.Bootstrap belongs to the cluster's first start, and not to a restart")
 		}
 		d.log = d.log.After(s)
 		maps.DeleteFunc(d.snapshots, func(i raft.Index, _ []byte) bool { return i < s.Snapshot.Index })

@@ -20,7 +20,7 @@ import (
 
 // Config holds the parts and the settings of a node. A duration or size of zero means the default.
 type Config struct {
-	Raft         raft.Config
+	Raft         raft.Config // only ID is required; Open supplies a Rand
 	Log          Log
 	Snapshots    Snapshots
 	Restored     raft.Restored // the state that Log holds; pass it at every start

@@ -51,7 +51,7 @@ func TestMemoryDiskRefusesASecondBootstrap(t *testing.T) {
 
 	err := disk.Save(bootstrap)
 
-	require.ErrorContains(t, err, "raft.Bootstrap belongs to the first start")
+	require.ErrorContains(t, err, "raft.Bootstrap belongs to the cluster's first start")
 	require.EqualValues(t, 2, disk.SavedTerm())
 }
 

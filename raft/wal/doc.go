@@ -3,11 +3,12 @@
 //
 // An application uses this package as the disk of a node (see package [dbdb/raft/node]):
 //
-//  1. Call [Open] with [OS], which opens a data directory or creates an empty one.
+//  1. Call [Open] to open a data directory, or to create an empty one. Pass [OS] as the file system.
 //  2. Once, when you create the cluster, pass [raft.Bootstrap] to [Log.Save] on each founder, and then
-//     call [Dir.SetCluster]. For a server that joins later, only call SetCluster.
-//  3. At every start, check that [Dir.Identity] has a cluster, because a lost directory looks like a
-//     new one. Then give [Dir.Log], [Dir.Snapshots] and the result of [Log.Restored] to the node.
+//     call [Dir.SetCluster] with a random cluster ID that all of them share. For a server that joins
+//     later, only call SetCluster.
+//  3. At every start, refuse to run unless [Dir.Identity] has a cluster, because a lost directory looks
+//     like a new one. Then give [Dir.Log], [Dir.Snapshots] and the result of [Log.Restored] to the node.
 //  4. Call [Dir.Close] after the node has stopped.
 //
 // # How the WAL works

@@ -61,7 +61,8 @@ const maxKeptBufferBytes = 4 << 20
 var (
 	errClosed          = errors.New("the write-ahead log is closed")
 	errSecondBootstrap = errors.New("refusing to write a Save: the log already has entries, and raft.Bootstrap " +
-		"belongs to the first start; skip it unless Log.SavedTerm is 0")
+		"belongs to the cluster's first start. Save it in a separate step that creates the cluster, " +
+		"because a starting server cannot tell a new disk from a lost one")
 )
 
 // Restored returns the persistent state that Open recovered. The state also includes any Saves

@@ -79,7 +79,7 @@ func TestSecondBootstrapIsNamed(t *testing.T) {
 
 	err = second.Log().Save(bootstrap)
 
-	require.ErrorContains(t, err, "raft.Bootstrap belongs to the first start; skip it unless Log.SavedTerm is 0")
+	require.ErrorContains(t, err, "raft.Bootstrap belongs to the cluster's first start")
 	require.EqualValues(t, 2, second.Log().SavedTerm())
 }
 
