@@ -78,7 +78,7 @@ func cutUvarint(b []byte) (n uint64, rest []byte, ok bool) {
 	return n, b[size:], true
 }
 
-// JSON encodes the body of a request or a response. It panics if v cannot be encoded.
+// JSON encodes the body of a request or a response, as one line. It panics if v cannot be encoded.
 func JSON(v any) []byte {
 	var body bytes.Buffer
 	encoder := json.NewEncoder(&body)
@@ -86,5 +86,10 @@ func JSON(v any) []byte {
 	if err := encoder.Encode(v); err != nil {
 		panic(err)
 	}
-	return body.Bytes()
+	line := body.Bytes()
+	// Python also splits lines at U+0085, the only line break that encoding/json does not escape.
+	if bytes.ContainsRune(line, '\u0085') {
+		return bytes.ReplaceAll(line, []byte("\u0085"), []byte(`\u0085`))
+	}
+	return line
 }

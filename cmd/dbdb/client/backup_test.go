@@ -135,6 +135,22 @@ func TestImportReadsBackupsOfEarlierReleases(t *testing.T) {
 	})
 }
 
+// Older releases do not escape U+0085. The checksum covers the decoded keys, so it must match either spelling.
+func TestExactImportAcceptsALineBreakWithOrWithoutItsEscape(t *testing.T) {
+	const key = "a\u0085"
+	synctest.Test(t, func(t *testing.T) {
+		escaped := nodeWith(t, key).ok("export")
+		unescaped := strings.ReplaceAll(escaped, `\u0085`, "\u0085")
+		for _, backup := range []string{escaped, unescaped} {
+			n := nodeWith(t, "later")
+
+			n.pipeOK(backup, "import", "--exact")
+
+			assert.Equal(t, key+"\n", n.ok("list", "--keys"))
+		}
+	})
+}
+
 // jq runs jq on the input and returns its output. It skips the test if jq is not installed.
 func jq(t *testing.T, input string, args ...string) string {
 	if _, err := exec.LookPath("jq"); err != nil {

@@ -38,6 +38,25 @@ func TestListAndDelGoPageByPage(t *testing.T) {
 	})
 }
 
+func TestJSONLinesEscapeEveryLineBreak(t *testing.T) {
+	const lineBreaks = "\n\v\f\r\x1c\x1d\x1e\u0085\u2028\u2029" // Python's splitlines splits at each of these.
+	const escaped = `"\n\u000b\f\r\u001c\u001d\u001e\u0085\u2028\u2029"`
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		n.ok("set", lineBreaks, lineBreaks)
+
+		scan := n.ask(Access{}, "/v1/kv")
+		list := n.ok("list")
+		backup := n.ok("export", lineBreaks)
+
+		const entry = `{"key":` + escaped + `,"value":` + escaped
+		assert.Contains(t, scan, entry)
+		assert.Contains(t, list, entry)
+		assert.Contains(t, backup, entry)
+		assert.Contains(t, backup, `"prefix":`+escaped)
+	})
+}
+
 func TestWatchPrintsTheLinesOfTheAPIAndOutlastsARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)

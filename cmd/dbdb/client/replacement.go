@@ -1,6 +1,7 @@
 package client
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -56,7 +57,7 @@ func checkReplacement(oldPath, exportPath string) error {
 
 var (
 	sincePattern  = regexp.MustCompile(`"since":\s*"(\w+)-(\d+)"`)
-	prefixPattern = regexp.MustCompile(`"prefix":\s*"((?:\\.|[^"\\])*)"`)
+	prefixPattern = regexp.MustCompile(`"prefix":\s*("(?:\\.|[^"\\])*")`)
 )
 
 // backupFile is an open backup, with the fields of its marker.
@@ -101,7 +102,10 @@ func (b *backupFile) readMarker() error {
 		b.index, _ = strconv.ParseUint(match[2], 10, 64)
 	}
 	if match := prefixPattern.FindSubmatch(tail); match != nil {
-		b.prefix = string(match[1])
+		// Releases differ in which characters they escape, so only decoded prefixes can be compared.
+		if json.Unmarshal(match[1], &b.prefix) != nil {
+			b.prefix = string(match[1]) // A damaged prefix must not count as the empty prefix.
+		}
 	}
 	return nil
 }

@@ -74,7 +74,7 @@ func TestScanYieldsAfterEachFragment(t *testing.T) {
 func FuzzStringIsEncodedLikeEncodingJSON(f *testing.F) {
 	for _, s := range []string{
 		"", "23", "a\"b\\c", "\x00\x01\x1f\x7f", "\b\f\n\r\t", "<>&'", "☃", "\U0001F600", "\u2028\u2029", "\u2027\u202a",
-		"\xff", "a\xffb\xfe", "\xed\xa0\x80", "\xe2\x80", "\ufffd", "\ufffe",
+		"\xff", "a\xffb\xfe", "\xed\xa0\x80", "\xe2\x80", "\ufffd", "\ufffe", "\u0085", "<\\\u0085\u0085\n", "\x85", "Å",
 	} {
 		f.Add(s)
 	}
@@ -83,6 +83,7 @@ func FuzzStringIsEncodedLikeEncodingJSON(f *testing.F) {
 		enc := json.NewEncoder(&want)
 		enc.SetEscapeHTML(false)
 		require.NoError(t, enc.Encode(s))
-		require.Equal(t, want.String(), `"`+string(appendJSONText(nil, s))+"\"\n")
+		escaped := strings.ReplaceAll(want.String(), "\u0085", `\u0085`) // This is the only difference.
+		require.Equal(t, escaped, `"`+string(appendJSONText(nil, s))+"\"\n")
 	})
 }
