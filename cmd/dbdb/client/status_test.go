@@ -102,6 +102,23 @@ reads     0      -
 `, out.String())
 }
 
+func TestStatusListsTheOldestReleaseFirst(t *testing.T) {
+	node := func(name, release string) (n api.NodeReport) {
+		n.Name = name
+		n.Answers = true
+		n.Status.Release = release
+		return n
+	}
+	nodes := []api.NodeReport{
+		node("a", "1.10.0+f0"), node("b", "1.10.0+9e"), node("c", "1.9.0"), node("d", ""),
+		node("e", "2564bd"), // An early build reports only its commit.
+	}
+
+	text := releases(nodes)
+
+	assert.Equal(t, "2564bd on e; an earlier release on d; 1.9.0 on c; 1.10.0+9e on b; 1.10.0+f0 on a", text)
+}
+
 func TestStatusSaysWhenAnUpgradeCanBeFinalized(t *testing.T) {
 	newest := raft.MaxVersion()
 	upgraded := api.NodeReport{Answers: true, Status: api.StatusReply{Version: newest}}
