@@ -60,7 +60,8 @@ func TestNodesAskForTokensOverHTTPS(t *testing.T) {
 		otherCA, _ := writeCertificate(t, t.TempDir())
 		_, _, stderr = command("get", "x", "--tls-ca", otherCA)
 		assert.Contains(t, stderr, "x509")
-		assert.NotContains(t, stderr, "another node")
+		failoverAdvice := testkit.Phrase("cmd/dbdb/client/client.go", "another node")
+		assert.NotContains(t, stderr, failoverAdvice)
 
 		status, answer := node2.call("GET", "/get?key=x", "")
 		assert.Equal(t, http.StatusBadRequest, status)

@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -61,6 +63,7 @@ func TestStopDelayKeepsServing(t *testing.T) {
 
 		assert.Zero(t, n.awaitExit())
 		assert.WithinRange(t, time.Now(), begin.Add(3*time.Second), begin.Add(3100*time.Millisecond))
-		assert.NotContains(t, n.log.String(), "leadership transfer", "there is no other voter")
+		transferWarning := testkit.Phrase("cmd/dbdb/internal/server/shutdown.go", "leadership transfer")
+		assert.NotContains(t, n.log.String(), transferWarning, "there is no other voter")
 	})
 }

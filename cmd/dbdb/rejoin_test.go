@@ -33,7 +33,8 @@ func TestRemovedMemberReturnsOnlyWithJoinOrPeers(t *testing.T) {
 		assert.Equal(t, http.StatusServiceUnavailable, status)
 		assert.Contains(t, body, "[-]member failed: node3 was removed at index ")
 		node3.halt()
-		assert.NotContains(t, node3.log.String(), "leadership transfer", "a removed node has no leadership to transfer")
+		transferWarning := testkit.Phrase("cmd/dbdb/internal/server/shutdown.go", "leadership transfer")
+		assert.NotContains(t, node3.log.String(), transferWarning, "a removed node has no leadership to transfer")
 
 		// node3 may not start a new cluster with its old data.
 		for _, flags := range [][]string{{"--bootstrap"}, {"--bootstrap", "--peers", node3.addr()}} {

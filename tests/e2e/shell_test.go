@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"dbdb/tests/testkit"
+
 	"github.com/creack/pty"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -75,5 +77,6 @@ func runCommand(t *testing.T, servers []*server, line string) {
 		}
 	}
 	out := mustRun(t, cmd)
-	assert.NotContains(t, out, "fencing tokens may repeat")
+	indexWarning := testkit.Phrase("cmd/dbdb/client/import.go", "fencing tokens may repeat")
+	assert.NotContains(t, out, indexWarning)
 }

@@ -95,3 +95,8 @@ func Must(err error) {
 		panic(err)
 	}
 }
+
+// Phrase returns text, and declares that it is part of a message in a source file, whose path starts at the module's
+// root. Use Phrase in a check that passes if the text is absent, because rewording the message would silently disable
+// that check. tests/tidy fails once the file no longer has the text.
+func Phrase(file, text string) string { return text }

@@ -1,6 +1,9 @@
 package tidy
 
 import (
+	"go/ast"
+	"go/parser"
+	"go/token"
 	"regexp"
 	"strings"
 	"testing"
@@ -25,4 +28,37 @@ func TestTroubleshootingQuotesExistingMessages(t *testing.T) {
 			assert.True(t, strings.Contains(source.String(), fragment), "%s: %q is not in the code", message, fragment)
 		}
 	}
+}
+
+// testkit.Phrase explains why a check declares the phrases that it looks for.
+func TestChecksLookForExistingMessages(t *testing.T) {
+	enterRoot(t)
+	call := regexp.MustCompile(`testkit\.Phrase\((?:"([^"]+)", "([^"]+)"\))?`)
+	calls := 0
+	walk(t, func(path string) {
+		if !strings.HasSuffix(path, ".go") {
+			return
+		}
+		for _, match := range call.FindAllStringSubmatch(read(t, path), -1) {
+			calls++
+			file, phrase := match[1], match[2]
+			require.NotEmpty(t, file, "%s must call Phrase with two string literals, on one line", path)
+			assert.True(t, hasMessage(t, file, phrase), "%s looks for %q, but no string in %s has that phrase", path, phrase, file)
+		}
+	})
+	assert.NotZero(t, calls)
+}
+
+// hasMessage reports whether a string literal in a Go file contains the phrase. Comments do not count, because they
+// often keep a message's old wording.
+func hasMessage(t *testing.T, path, phrase string) bool {
+	file, err := parser.ParseFile(token.NewFileSet(), path, nil, 0)
+	require.NoError(t, err)
+	for node := range ast.Preorder(file) {
+		literal, isLiteral := node.(*ast.BasicLit)
+		if isLiteral && strings.Contains(literal.Value, phrase) {
+			return true
+		}
+	}
+	return false
 }

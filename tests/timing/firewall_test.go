@@ -12,6 +12,7 @@ import (
 
 	"dbdb/kvstore/api"
 	"dbdb/tests/simnet"
+	"dbdb/tests/testkit"
 	"dbdb/tests/testkit/simcluster"
 
 	"github.com/stretchr/testify/assert"
@@ -226,7 +227,8 @@ func TestPausedLeaderIsNotMistakenForAFirewall(t *testing.T) {
 		time.Sleep(4 * time.Second)
 		err := c.Readiness(2)
 		require.ErrorContains(t, err, "[-]leader failed")
-		assert.NotContains(t, err.Error(), "cannot connect")
+		firewallReason := testkit.Phrase("kvstore/cluster/internal/monitor/readiness.go", "cannot connect")
+		assert.NotContains(t, err.Error(), firewallReason)
 	})
 }
 

@@ -203,7 +203,8 @@ func TestEveryNodeNamesTheNodeThatWaits(t *testing.T) {
 		for node := 2; node <= 3; node++ {
 			assert.Equal(t, "This node does not serve: "+reason+".", reportOf(t, c.Cluster, node).Summary.Text)
 			assert.Contains(t, logs[node-1].String(), "waiting for a leader: "+reason)
-			assert.NotContains(t, logs[node-1].String(), "waiting for a quorum")
+			quorumWarning := testkit.Phrase("cmd/dbdb/internal/server/quorum.go", "waiting for a quorum")
+			assert.NotContains(t, logs[node-1].String(), quorumWarning)
 			for _, request := range []simcluster.Request{simcluster.Read, simcluster.Write} {
 				_, err := c.Send(simcluster.Address(node), request)
 				assert.ErrorContains(t, err, reason)

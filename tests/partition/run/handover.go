@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"dbdb/tests/partition/history"
+	"dbdb/tests/testkit"
 	"dbdb/tests/verdict"
 )
 
@@ -15,7 +16,7 @@ import (
 // behind a firewall. A firewall that is too brief to justify a transfer does not count (see nemesis/firewalls.go).
 
 // handoverWarning is part of the line that an unreachable leader logs before the transfer.
-const handoverWarning = "a majority cannot connect to "
+var handoverWarning = testkit.Phrase("kvstore/cluster/handover.go", "a majority cannot connect to ")
 
 // NoteFirewall records that connections to a node are about to be blocked. For the rest of the run, that node may
 // transfer its leadership as unreachable.
