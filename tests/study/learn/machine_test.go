@@ -142,6 +142,16 @@ func TestControlDecidesWhetherAFailureCounts(t *testing.T) {
 		assert.DirExists(t, marker)
 		assert.Equal(t, grade.Passed, grades[0].Status, grades[0].Message)
 	})
+	t.Run("a crash counts if an edit of the shipped code needs the student's file", func(t *testing.T) {
+		// Only the control is built after the solution has run.
+		hasRun := filepath.Join(t.TempDir(), "has-run")
+		interceptGo(t, "*", "if [ -e '"+hasRun+"' ]; then echo 'raft/rules.go:1:1: undefined: mine' >&2; exit 1; fi")
+
+		grades, err := gradeIn(t, t.TempDir(), fmt.Sprintf("syscall.Mkdir(%q, 0o700)\n%s", hasRun, kill))
+
+		require.NoError(t, err)
+		assert.Equal(t, grade.Failed, grades[0].Status)
+	})
 	t.Run("a solution that is always killed fails", func(t *testing.T) {
 		grades, err := gradeIn(t, t.TempDir(), kill)
 

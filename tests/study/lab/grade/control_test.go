@@ -69,6 +69,17 @@ func TestControlFindsARaceDetectorThatCannotStart(t *testing.T) {
 	assert.Regexp(t, "Not checked: data races.*cannot map memory", r.Output)
 }
 
+func TestControlThatAlsoFailsWithoutRaceGivesNoGrade(t *testing.T) {
+	folder := newCorrectStudent(t)
+	// Only the first build works, which is the student's.
+	built := filepath.Join(t.TempDir(), "built")
+	interceptGo(t, "test*", fmt.Sprintf("if [ -e '%[1]s' ]; then %[2]s; fi; touch '%[1]s'", built, buildCrashingProgram))
+
+	_, err := grade(t.Context(), folder, firstPart)
+
+	assert.ErrorContains(t, err, "even the shipped code fails here")
+}
+
 func TestControlLetsADataRaceCount(t *testing.T) {
 	folder := newCorrectStudent(t)
 	t.Setenv("CGO_ENABLED", "1")

@@ -141,8 +141,12 @@ func (g *grading) hasRaceDetector(ctx context.Context) bool {
 	}
 	g.hasTriedRace = true
 	if !hasDetector {
-		// A cause such as a full folder can be repaired, and without the check a data race would get full marks.
+		// Without the check a data race gets full marks, so the detector itself must be what fails. A full folder
+		// or an edit of mini can be repaired.
 		g.fault = gotool.FindCause(g.temp, failure)
+		if g.fault == nil {
+			g.fault = gotool.ControlFault(g.temp, g.control(ctx, plain))
+		}
 		g.notes += "Not checked: data races, because the race detector cannot run here: " + shorten(failure.Error())
 		return false
 	}

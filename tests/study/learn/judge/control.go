@@ -31,11 +31,14 @@ func (j *Judge) buildAndRun(w *workbook.Workbook) error {
 	if err != nil {
 		return err
 	}
+	// An error in a line, or a finding, would come from an edit of the shipped code. The machine is not to blame.
 	err = j.compiler.Build(o)
-	if err != nil {
+	if gotool.IsFault(err) || gotool.NeedsControl(err) {
 		return err
 	}
-	// A finding would come from an edit of the shipped code. It still shows that the machine can run the judge.
+	if err != nil {
+		return nil
+	}
 	_, err = j.run(rig.Job{FirstSeed: 1, Seeds: 1})
 	if c, hasCrashed := errors.AsType[*crash](err); hasCrashed { // The crash's own text would blame the student.
 		const maxCharacters = 1000
