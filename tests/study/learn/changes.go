@@ -56,7 +56,7 @@ func restore() error {
 		return err
 	}
 	if edits := describeEdits(book); edits != "" {
-		show("The course is paused, and make learn resumes it. But the shipped code is still edited: " + edits + "\n")
+		show("No function of exercises.go is in use. But the shipped code is still edited: " + edits + "\n")
 	} else {
 		show("The source has the shipped functions again. make learn resumes the course.\n")
 	}

@@ -115,7 +115,7 @@ func (s *session) showOtherMistakes() {
 		}
 		isWrong := finding != nil || err != nil
 		if isWrong && s.book.IsEditedInPlace(e) {
-			s.printf("✗ The shipped %s is edited, and wrong. If that is a forgotten patch, undo it: %s\n", e.Name, describeEdits(s.book))
+			s.printf("✗ The shipped %s is edited, and wrong. If that is a forgotten patch, undo it. The edit: %s\n", e.Name, describeEdits(s.book))
 		} else if isWrong {
 			s.printf("✗ Your %s is still wrong. make learn RULE=%[1]s returns to it.\n", e.Name)
 		}
