@@ -15,14 +15,17 @@ const (
 	pollInterval = 5 * time.Millisecond
 	// maxPolls takes a minute in virtual time, or on an idle machine.
 	maxPolls = 12_000
+	// maxWait ends slow polls, which would otherwise fill hours of virtual time with the nodes' logs.
+	maxWait = 10 * time.Minute
 )
 
 // Eventually waits until done returns true, and fails the test if it never does. It counts polls instead of
 // reading a clock, so a slow machine or a breakpoint gets more time. It calls done on the caller's goroutine.
 func Eventually(t testing.TB, what string, done func() bool) {
 	t.Helper()
+	begin := time.Now()
 	for polls := 0; !done(); polls++ {
-		if polls == maxPolls {
+		if polls == maxPolls || time.Since(begin) > maxWait {
 			t.Fatalf("timed out waiting until %s", what)
 		}
 		time.Sleep(pollInterval)
