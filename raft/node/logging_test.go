@@ -140,7 +140,7 @@ func TestFailedTransferDoesNotExplainALaterElection(t *testing.T) {
 		require.Same(t, n1, leader)
 		transferLines := strings.Count(logs.String(), "is transferring leadership")
 		require.Equal(t, 1, transferLines, logs.String())
-		require.NotContains(t, logs.String(), "transferred leadership")
+		require.NotContains(t, logs.String(), testkit.Phrase("raft/node/logging.go", "transferred leadership"))
 	})
 }
 
