@@ -111,7 +111,7 @@ func TestSilentNodeIsNotBehindIfItsLeaderSaysThatItHasCaughtUp(t *testing.T) {
 
 func TestNamesakeIsRecognizedByTheTransportsRealRefusal(t *testing.T) {
 	caller := rpc.Identity{Cluster: "ours", Self: "node1.a"}
-	const member raft.NodeID = "node2.a"
+	const member raft.NodeID = "node2.7f3a9c01"
 	for found, isNamesake := range map[rpc.Identity]bool{
 		{Cluster: "theirs", Self: "node2.b"}: true,
 		{Cluster: "theirs", Self: "node3.b"}: false,
