@@ -156,3 +156,13 @@ func TestMenuOpensAlthoughItIsRedrawnDuringTheClick(t *testing.T) {
 
 	assert.True(t, v.sees("details[open] [data-menu=n2]"))
 }
+
+func TestClickThatClosesAMenuStillInspects(t *testing.T) {
+	v := visit(t, serveHere(t)+"#free/2/cluster+3")
+	v.click("#servers summary")
+
+	v.click(".node")
+
+	assert.False(t, v.sees("#servers details[open]"))
+	assert.Contains(t, v.Text("#inspector"), "n1")
+}

@@ -34,11 +34,13 @@ function activate(control) {
 function onPointerDown(event) {
   dropPress()
   const isInPicture = $('ring').contains(event.target)
-  const dismissesMenu = closeMenus({ except: event.target }) && isInPicture
-  const isSecondFinger = event.pointerType === 'touch' && !event.isPrimary
-  if (event.button !== 0 || isSecondFinger || dismissesMenu) return
-
   const control = event.target.closest(controls)
+  const hasClosedMenu = closeMenus({ except: event.target })
+  // A press in the picture that closes a menu may inspect, but it must not cut the link that happens to be there.
+  const onlyClosesMenu = hasClosedMenu && isInPicture && control?.matches('[data-cmd]')
+  const isSecondFinger = event.pointerType === 'touch' && !event.isPrimary
+  if (event.button !== 0 || isSecondFinger || onlyClosesMenu) return
+
   // A finger does not cut, because its swipe scrolls.
   const mayCut = event.pointerType !== 'touch' && isInPicture && !isWatching()
   // The clock stops at the press, because the message might arrive before the release.
