@@ -19,8 +19,8 @@ const (
 	maxWait = 10 * time.Minute
 )
 
-// Eventually waits until done returns true, and fails the test if it never does. It counts polls instead of
-// reading a clock, so a slow machine or a breakpoint gets more time. It calls done on the caller's goroutine.
+// Eventually waits until done returns true, and fails the test if it never does. It counts polls, so a slow
+// machine or a breakpoint gets more time, up to maxWait. It calls done on the caller's goroutine.
 func Eventually(t testing.TB, what string, done func() bool) {
 	t.Helper()
 	begin := time.Now()
