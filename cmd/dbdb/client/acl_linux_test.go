@@ -131,3 +131,20 @@ func TestOnlyTheOwnerHasAccessIfTheACLIsLost(t *testing.T) {
 		})
 	}
 }
+
+// fileWithFixedAccess ignores a change of its mode, as a file on an rclone mount does.
+type fileWithFixedAccess struct{ *os.File }
+
+func (fileWithFixedAccess) Chmod(fs.FileMode) error { return nil }
+
+func TestNoChangeOfAccessIsReportedIfTheModeIsFixed(t *testing.T) {
+	oldFile, old := createWithMode(t, 0o644)
+	require.NoError(t, os.Remove(oldFile.Name())) // Its ACL now cannot be read.
+	f, _ := createWithMode(t, 0o644)
+	var stderr strings.Builder
+
+	err := copyPermissions(fileWithFixedAccess{f}, oldFile.Name(), old, &stderr)
+
+	require.NoError(t, err)
+	assert.Empty(t, stderr.String())
+}

@@ -39,6 +39,26 @@ func TestNewFileIsClosedBeforeItIsChecked(t *testing.T) {
 	assert.Equal(t, "old", readFile(t, path))
 }
 
+// An rclone mount deletes the old file before it moves the new one.
+func TestNewFileSurvivesAFailedRename(t *testing.T) {
+	path := testkit.TempFile(t, "all", "old")
+	write := func(w io.Writer) error {
+		_, err := io.WriteString(w, "new")
+		return err
+	}
+	var newFile string
+	blockRename := func(newPath string) error {
+		newFile = newPath
+		require.NoError(t, os.Remove(path))
+		return os.Mkdir(path, 0o700)
+	}
+
+	err := replaceFile(path, io.Discard, write, blockRename)
+
+	assert.ErrorContains(t, err, "The new backup was written to "+newFile)
+	assert.Equal(t, "new", readFile(t, newFile))
+}
+
 type fileWithoutChmod struct{ *os.File }
 
 func (fileWithoutChmod) Chmod(fs.FileMode) error { return fs.ErrPermission }

@@ -205,6 +205,16 @@ func TestFailedReadPreventsAReplacement(t *testing.T) {
 	assert.ErrorIs(t, checkReplacement(readable, unreadable), syscall.EISDIR, "the new backup is unreadable")
 }
 
+func TestFailedReadIsNoReasonToAdviseForce(t *testing.T) {
+	unreadable := t.TempDir()
+	e := &exporter{to: unreadable}
+
+	err := e.checkNewFile(testkit.TempFile(t, "all", ""))
+
+	require.ErrorIs(t, err, syscall.EISDIR)
+	assert.NotContains(t, err.Error(), "--force")
+}
+
 func TestForcedExportReplacesTheBackupOfAnotherCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := testkit.TempFile(t, "all", nodeWith(t, "a").ok("export"))
