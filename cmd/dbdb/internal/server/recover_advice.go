@@ -58,10 +58,11 @@ the files that have all keys of the plan's old cluster, take the highest index.
   manual's backup.md explains.
 
 Starting again from another survivor loses every write since the first recovery.
-So first run dbdb export. Then stop all nodes, set their data aside, put back that
-survivor's data, and go to step 3. Afterwards, import only the keys that you need,
-because an import overwrites the survivor's values: delete the other keys' lines,
-keep the file's last line, and do not use --exact.
+So keep clients away, and run dbdb export. Then stop all nodes, set their data aside,
+put back that survivor's data, and repeat steps 3 to 7. Import only the keys that you
+need, because an import overwrites the survivor's values: delete the other keys'
+lines, keep the file's last line, and do not use --exact. Deleted keys may be back,
+so delete them again before you let the clients return.
 
 Two clusters: their logs cannot be compared. If both have served, either may have
 writes that the other lacks, so save both before you give one up.
