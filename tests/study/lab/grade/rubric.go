@@ -31,10 +31,11 @@ type grading struct {
 	plan
 	clock *clock
 	// controls has the outcome of each program's control, once that has run.
-	controls     map[program]error
-	hasTriedRace bool
-	raceBuildErr error
-	passedSeeds  []lab.Result
+	controls      map[program]error
+	hasTriedRace  bool
+	lacksDetector bool
+	raceBuildErr  error
+	passedSeeds   []lab.Result
 	// fault is the first fault of the machine. After it, nothing more runs, and all scores are void.
 	fault error
 }
@@ -112,8 +113,9 @@ func (g *grading) scoreRandomRuns(ctx context.Context, part lab.Part) test {
 	if failure != "" {
 		return t
 	}
+	g.prepareRace(ctx)
 	switch {
-	case !g.hasRaceDetector(ctx):
+	case g.lacksDetector:
 		t.Score = randomRunPoints
 	case g.raceBuildErr != nil && ctx.Err() == nil:
 		t.Output += "With -race, the submission does not compile: " + shorten(g.raceBuildErr.Error())
@@ -128,33 +130,33 @@ func (g *grading) scoreRandomRuns(ctx context.Context, part lab.Part) test {
 	return t
 }
 
-// hasRaceDetector asks the control, and compiles the second program when it is first needed. A lack of time is no lack
-// of a race detector.
-func (g *grading) hasRaceDetector(ctx context.Context) bool {
-	if ctx.Err() != nil {
-		return true
-	}
-	failure := g.control(ctx, withRace)
-	hasDetector := failure == nil || ctx.Err() != nil
-	if g.hasTriedRace {
-		return hasDetector
+// prepareRace asks the control whether the race detector works here, and then compiles the second program. It does so
+// only once. A lack of time is no lack of a race detector.
+func (g *grading) prepareRace(ctx context.Context) {
+	if g.hasTriedRace || ctx.Err() != nil {
+		return
 	}
 	g.hasTriedRace = true
-	if !hasDetector {
-		// Without the check a data race gets full marks, so the detector itself must be what fails. A full folder
-		// or an edit of mini can be repaired.
-		g.fault = gotool.FindCause(g.temp, failure)
-		if g.fault == nil {
-			g.fault = gotool.ControlFault(g.temp, g.control(ctx, plain))
-		}
-		g.notes += "Not checked: data races, because the race detector cannot run here: " + shorten(failure.Error())
-		return false
+	failure := g.control(ctx, withRace)
+	if failure != nil && ctx.Err() == nil {
+		g.giveUpRace(ctx, failure)
+		return
 	}
 	g.raceBuildErr = g.build(ctx, withRace)
 	if gotool.IsFault(g.raceBuildErr) {
 		g.fault = g.raceBuildErr
 	}
-	return true
+}
+
+// giveUpRace lets a data race get full marks, so the detector itself must be the cause of the control's failure.
+// A full folder or an edit of mini can be repaired, and is a fault instead.
+func (g *grading) giveUpRace(ctx context.Context, failure error) {
+	g.lacksDetector = true
+	g.notes += "Not checked: data races, because the race detector cannot run here: " + shorten(failure.Error())
+	g.fault = gotool.FindCause(g.temp, failure)
+	if g.fault == nil {
+		g.fault = gotool.ControlFault(g.temp, g.control(ctx, plain))
+	}
 }
 
 // run stops at a job's first failure, and describes it.
