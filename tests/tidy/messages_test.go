@@ -50,8 +50,11 @@ func TestChecksLookForExistingMessages(t *testing.T) {
 }
 
 // hasMessage reports whether a string literal in a Go file contains the phrase. Comments do not count, because they
-// often keep a message's old wording.
+// often keep a message's old wording. In any other file, the phrase may stand anywhere.
 func hasMessage(t *testing.T, path, phrase string) bool {
+	if !strings.HasSuffix(path, ".go") {
+		return strings.Contains(read(t, path), phrase)
+	}
 	file, err := parser.ParseFile(token.NewFileSet(), path, nil, 0)
 	require.NoError(t, err)
 	for node := range ast.Preorder(file) {

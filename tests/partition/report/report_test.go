@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dbdb/tests/partition/history"
+	"dbdb/tests/testkit"
 	"dbdb/tests/testkit/browser"
 	"dbdb/tests/verdict"
 
@@ -184,7 +185,7 @@ func TestSummaryHasTheEvidenceOfTheGravestStage(t *testing.T) {
 	suiteIsGravest := summaryOf(Report{Core: core, Results: []history.Result{slow, wrong}})
 
 	assert.Contains(t, coreIsGravest, "the core's evidence")
-	assert.NotContains(t, coreIsGravest, "is violated (")
+	assert.NotContains(t, coreIsGravest, testkit.Phrase("tests/partition/report/summary.go", "is violated ("))
 	assert.Contains(t, suiteIsGravest, "locks is violated")
 	assert.NotContains(t, suiteIsGravest, "the core's evidence")
 }

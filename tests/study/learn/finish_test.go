@@ -77,7 +77,7 @@ func TestAFailureNamesAForgottenEditButNoChangeOfTheCourse(t *testing.T) {
 	testkit.CommitAll(t)
 	require.NoError(t, s.start(nil))
 	s.showVerdict()
-	assert.NotContains(t, out.String(), "is edited")
+	assert.NotContains(t, out.String(), testkit.Phrase("tests/study/learn/changes.go", "is edited"))
 
 	writeFile(t, "raft/rules.go", read(t, "raft/rules.go")+"var forgotten int\n")
 	s.showVerdict()

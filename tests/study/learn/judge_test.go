@@ -14,6 +14,7 @@ import (
 	"dbdb/tests/study/learn/overlay"
 	"dbdb/tests/study/learn/rig"
 	"dbdb/tests/study/learn/source"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -69,7 +70,7 @@ func testClusters(t *testing.T, j *judge.Judge, variants []variant) {
 		t.Log("\n" + verdict)
 		const want = `a committed entry is lost.*n3 leads term \d without entry 2@2.*n1 COMMITS up to 2@2 n3 WINS`
 		assert.Regexp(t, want, oneLine(verdict))
-		assert.NotContains(t, verdict, "looks ahead")
+		assert.NotContains(t, verdict, testkit.Phrase("tests/study/learn/display/finding.go", "looks ahead"))
 	})
 	t.Run("a cluster that is stuck names its problem", func(t *testing.T) {
 		finding := mustFind(t, j, findVariant(t, variants, "countVote wrong empty").job(2))

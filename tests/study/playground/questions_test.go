@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -209,7 +211,7 @@ func TestSearchSaysWhenOnlyACommonWordMatches(t *testing.T) {
 	v.search("term overflow")
 
 	assert.Contains(t, v.Text("#no-match"), "Nothing fits")
-	assert.NotContains(t, v.Text("#matches"), "Best matches")
+	assert.NotContains(t, v.Text("#matches"), testkit.Phrase("tests/study/playground/page/questions.js", "Best matches"))
 }
 
 func TestScenariosAreFoldedOnlyInTheWholeList(t *testing.T) {
