@@ -44,7 +44,8 @@ its data. Writes that never reached the survivor that you recover are lost.
 7. Start the others with --join and the recovered node's HTTP address, in place
    of --bootstrap. A node with --peers needs --join too, unless its list has that
    address. Nodes that do not know that address can form an empty cluster.
-8. Let the clients return. Delete the old data only once you miss nothing.
+8. Let the clients return. Rename your usual backup file, because scheduled exports
+   may refuse to replace it. Delete the old data only once you miss nothing.
 
 Backups: a backup or an export may be newer than the survivor. Its last line has a
 field such as "since":"3f2a91bc-812", which names its cluster and its index. Among
@@ -59,10 +60,11 @@ the files that have all keys of the plan's old cluster, take the highest index.
 
 Starting again from another survivor loses every write since the first recovery.
 So keep clients away, and run dbdb export. Then stop all nodes, set their data aside,
-put back that survivor's data, and repeat steps 3 to 7. Import only the keys that you
+copy back that survivor's data, and repeat steps 3 to 7. Do not import the new export
+in step 6, although its index is higher. Afterwards, import only the keys that you
 need, because an import overwrites the survivor's values: delete the other keys'
-lines, keep the file's last line, and do not use --exact. Deleted keys may be back,
-so delete them again before you let the clients return.
+lines, keep the file's last line, and do not use --exact. Keys that you had deleted
+may be back, so delete them again before step 8.
 
 Two clusters: their logs cannot be compared. If both have served, either may have
 writes that the other lacks, so save both before you give one up.
