@@ -31,12 +31,20 @@ func (c *counter) add(keys int) {
 	c.keys += keys
 	if c.out != nil && time.Since(c.shown) > 100*time.Millisecond {
 		c.shown = time.Now()
-		fmt.Fprintf(c.out, "\r%d keys", c.keys)
+		fmt.Fprintf(c.out, "\r%s", countKeys(c.keys))
 	}
 }
 
 func (c *counter) end() {
 	if c.out != nil {
-		fmt.Fprintf(c.out, "\r%d keys %s\n", c.keys, c.done)
+		fmt.Fprintf(c.out, "\r%s %s\n", countKeys(c.keys), c.done)
 	}
+}
+
+// countKeys returns a phrase such as "1 key" or "2 keys".
+func countKeys(keys int) string {
+	if keys == 1 {
+		return "1 key"
+	}
+	return fmt.Sprintf("%d keys", keys)
 }

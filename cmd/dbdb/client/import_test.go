@@ -297,7 +297,7 @@ func TestBackupCountsKeysOnATerminal(t *testing.T) {
 				code := n.exec(t.Context(), strings.NewReader(lines), io.Discard, terminal, command)
 				assert.Zero(t, code)
 			})
-			assert.True(t, strings.HasSuffix(shown, "\r1 keys "+command+"ed\n"), "%q", shown)
+			assert.Equal(t, "\r1 key\r1 key "+command+"ed\n", shown)
 		}
 	})
 }

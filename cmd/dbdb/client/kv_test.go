@@ -261,7 +261,7 @@ user/1                4      "typed\n"
 z                     6      (binary, 1…
 `)
 
-		assert.Contains(t, shown("del", "--prefix", "k"), "1 keys deleted\n")
+		assert.Contains(t, shown("del", "--prefix", "k"), "1 key deleted\n")
 	})
 }
 
