@@ -59,6 +59,59 @@ func TestNewFileSurvivesAFailedRename(t *testing.T) {
 	assert.Equal(t, "new", readFile(t, newFile))
 }
 
+// oldAndNewFile creates the two files of a rename.
+func oldAndNewFile(t *testing.T) (path, newPath string, old fs.FileInfo) {
+	path = testkit.TempFile(t, "all", "old")
+	newPath = path + ".1"
+	testkit.WriteFile(t, newPath, "new")
+	old, err := os.Stat(path)
+	require.NoError(t, err)
+	return path, newPath, old
+}
+
+// A sticky folder refuses with EPERM, and a file that Docker mounts by itself refuses with EBUSY.
+func TestRefusedRenameLeavesOnlyTheOldFile(t *testing.T) {
+	for _, refusal := range []syscall.Errno{syscall.EPERM, syscall.EACCES, syscall.EBUSY} {
+		path, newPath, old := oldAndNewFile(t)
+
+		err := handleFailedRename(&os.LinkError{Err: refusal}, newPath, path, old)
+
+		assert.ErrorIs(t, err, refusal)
+		assert.ErrorContains(t, err, "No new backup was made, and "+path+" is unchanged")
+		assert.NoFileExists(t, newPath)
+		assert.Equal(t, "old", readFile(t, path))
+	}
+}
+
+func TestNewFileSurvivesARefusedRenameIfTheOldFileIsGone(t *testing.T) {
+	path, newPath, old := oldAndNewFile(t)
+	require.NoError(t, os.Remove(path))
+
+	err := handleFailedRename(&os.LinkError{Err: syscall.EPERM}, newPath, path, old)
+
+	assert.ErrorContains(t, err, newPath+": keep it")
+	assert.FileExists(t, newPath)
+}
+
+// The cache of a mount may still list an old file that the cloud has deleted.
+func TestNewFileSurvivesAnIOErrorAlthoughTheOldFileIsListed(t *testing.T) {
+	path, newPath, old := oldAndNewFile(t)
+
+	err := handleFailedRename(&os.LinkError{Err: syscall.EIO}, newPath, path, old)
+
+	assert.ErrorContains(t, err, newPath+": keep it")
+	assert.FileExists(t, newPath)
+}
+
+func TestFirstBackupSurvivesARefusedRename(t *testing.T) {
+	newPath := testkit.TempFile(t, "all.1", "new")
+
+	err := handleFailedRename(syscall.EPERM, newPath, "all", nil)
+
+	assert.EqualError(t, err, "operation not permitted. The new backup was written to "+newPath)
+	assert.FileExists(t, newPath)
+}
+
 type fileWithoutChmod struct{ *os.File }
 
 func (fileWithoutChmod) Chmod(fs.FileMode) error { return fs.ErrPermission }
