@@ -281,7 +281,7 @@ func TestStaleExportNeedsAnAppliedLog(t *testing.T) {
 
 		assert.Regexp(t, "cannot apply its log .* --force exports the node's last snapshot", toOutput)
 		assert.Equal(t, toOutput, toNewFile)
-		assert.Regexp(t, "cannot apply its log .* with a new file", toBackup)
+		assert.Regexp(t, "cannot apply its log .* give --to a new file, because .*all.jsonl may be newer", toBackup)
 		assert.NotContains(t, toBackup, "--force", "that flag would also replace a newer backup")
 	})
 }
