@@ -39,49 +39,61 @@ func (c *composition) restore() {
 	for _, s := range c.servers {
 		s.markDown()
 	}
-	section := manualSection(c.t, "backup.md", "Restore with Compose")
-	blocks := shellBlock.FindAllStringSubmatch(section, -1)
-	require.Len(c.t, blocks, 2)
-	members := strings.Join(find(c.t, "When `(.*?)`", section), " ")
+	blocks := c.blocks("Restore with Compose", 3)
+	setAllAside, startEmpty, importBackup := blocks[0], blocks[1], blocks[2]
 
-	c.runScript(blocks[0][1])
-	awaitListedVoters(c.t, len(c.servers), func() *exec.Cmd { return c.script(members) })
+	c.runScript(c.defineSetAside() + setAllAside)
+	c.runScript(startEmpty)
+	status := shellExamples(c.t, deploymentPage, "Restore with Compose")[0]
+	awaitShown(c.t, status, func() string { return screenOf(c.t, c.script(status.line)) })
 	app.awaitDenial()
-	c.runScript(blocks[1][1])
+	c.runScript(importBackup)
 	awaitVoters(c.servers)
 	app.awaitRecovery()
+	require.Len(c.t, c.files("node?-*.tar"), 3, "the old volumes must have copies")
+	c.runScript("rm node?-*.tar")
 }
 
-// recoverTwice deletes the volume of node1. As the manual says, it recovers node2, and then starts again from node3.
-func (c *composition) recoverTwice() {
+// recover deletes the volume of node1, and recovers node2 as the manual says.
+func (c *composition) recover() {
 	c.run("rm", "-s", "-f", "node1")
 	shell(c.t, "docker", "volume", "rm", c.project+"_node1")
-	blocks := shellBlock.FindAllStringSubmatch(manualSection(c.t, "deployment.md", "Recovery with Compose"), -1)
-	require.Len(c.t, blocks, 5)
-	exportAll, printPlans := blocks[0][1], blocks[1][1]
-	recoverNode2, startOthers, putBackNode3 := blocks[2][1], blocks[3][1], blocks[4][1]
+	blocks := c.blocks("Recovery with Compose", 5)
+	exportAll, savePlans, recoverNode2, startOthers, unpackCopy := blocks[0], blocks[1], blocks[2], blocks[3], blocks[4]
 
-	plans, _ := c.script("set +e\n" + exportAll + printPlans).CombinedOutput() // node1 has no keys, and a plan exits with 2.
-	require.Equal(c.t, 2, strings.Count(string(plans), "last log entry"), "%s", plans)
-	exports, _ := filepath.Glob(filepath.Join(c.dir, "node2-*.jsonl"))
+	plans, _ := c.script("set +e\n" + exportAll + savePlans).CombinedOutput() // node1 has no keys, and a plan exits with 2.
+	require.Equal(c.t, 2, strings.Count(string(plans), ".plan:  last log entry"), "%s", plans)
+	exports := c.files("node2-*.jsonl")
 	require.Len(c.t, exports, 1)
 	require.Contains(c.t, readFile(c.t, exports[0]), `"key":"kept"`)
-	c.runScript(recoverNode2 + startOthers)
-	awaitVoters(c.servers)
-	c.servers[0].set("kept", "only in the first recovery")
+	c.runScript(c.defineSetAside() + recoverNode2)
+	require.Contains(c.t, readFile(c.t, filepath.Join(c.dir, "recovered.jsonl")), `"key":"kept"`)
+	c.runScript(startOthers)
 
-	copies, _ := filepath.Glob(filepath.Join(c.dir, "node3-*.tar"))
-	require.Len(c.t, copies, 1)
-	defineSetAside, _, _ := strings.Cut(startOthers, "set_aside node1")
-	c.runScript(defineSetAside + strings.Replace(putBackNode3, "COPY", copies[0], 1))
-	c.runScript(strings.NewReplacer("node2", "node3", "node3", "node2").Replace(recoverNode2 + startOthers))
+	c.runScript(strings.Replace(unpackCopy, "COPY", "node3-*.tar", 1))
+	require.Contains(c.t, shell(c.t, binary, "log", filepath.Join(c.dir, "returned")), "node3 of cluster")
+}
+
+// blocks returns the scripts of a section of the manual, which must have this many.
+func (c *composition) blocks(heading string, count int) (scripts []string) {
+	for _, match := range shellBlock.FindAllStringSubmatch(section(c.t, deploymentPage, heading), -1) {
+		scripts = append(scripts, match[1])
+	}
+	require.Len(c.t, scripts, count, heading)
+	return scripts
+}
+
+func (c *composition) defineSetAside() string { return c.blocks("Set a volume aside", 1)[0] }
+
+// files returns the paths of the files that the manual's commands have written.
+func (c *composition) files(pattern string) []string {
+	paths, err := filepath.Glob(filepath.Join(c.dir, pattern))
+	require.NoError(c.t, err)
+	return paths
 }
 
 // upgradeRecipe returns the manual's commands for a rolling upgrade.
-func (c *composition) upgradeRecipe() string {
-	section := manualSection(c.t, "deployment.md", "Docker Compose")
-	return shellBlock.FindStringSubmatch(section)[1]
-}
+func (c *composition) upgradeRecipe() string { return c.blocks("Docker Compose", 1)[0] }
 
 // upgrade replaces each container as the manual says, while a client holds a lock.
 func (c *composition) upgrade() {
@@ -164,7 +176,7 @@ func TestDockerCompose(t *testing.T) {
 	c.restore()
 	kept("without node1")
 
-	c.recoverTwice()
+	c.recover()
 	awaitVoters(c.servers)
 	kept("without node1")
 }

@@ -10,7 +10,8 @@
 //   - client_test.go connects to a server, and api_test.go has the common requests.
 //   - shell_test.go runs scripts and the CLI.
 //   - counter_test.go is the workload during faults, and application_test.go the workload during a restore.
-//   - documents_test.go extracts commands from the README and the manual.
+//   - documents_test.go extracts commands from the README and the manual. reader_test.go types them, and
+//     shown_test.go compares their output with the page.
 //
 // The binary's timeouts run on the real clock, so most of these tests can fail on a starved machine. With -short,
 // only the tests that tolerate a slow machine run: see needsFastMachine.

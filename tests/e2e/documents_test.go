@@ -3,6 +3,7 @@ package e2e
 import (
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -29,9 +30,29 @@ func excerpt(t *testing.T, path, begin, end string) string {
 	return text
 }
 
-// manualSection returns the text between a heading of a page in cmd/dbdb/docs and the next heading.
+// section returns the text between a heading of a page and the next heading.
+func section(t *testing.T, path, heading string) string {
+	_, rest, found := strings.Cut(readFile(t, path), "# "+heading+"\n")
+	require.True(t, found, "%s has no heading %q", path, heading)
+	var text strings.Builder
+	inBlock := false
+	for line := range strings.Lines(rest) {
+		if isFence(line) {
+			inBlock = !inBlock
+		}
+		if !inBlock && strings.HasPrefix(line, "#") {
+			break
+		}
+		text.WriteString(line)
+	}
+	return text.String()
+}
+
+func isFence(line string) bool { return strings.HasPrefix(strings.TrimSpace(line), "```") }
+
+// manualSection returns a section of a page in cmd/dbdb/docs.
 func manualSection(t *testing.T, page, heading string) string {
-	return excerpt(t, "../../cmd/dbdb/docs/"+page, "# "+heading+"\n", "\n#")
+	return section(t, "../../cmd/dbdb/docs/"+page, heading)
 }
 
 func find(t *testing.T, pattern, text string) (found []string) {
@@ -42,24 +63,71 @@ func find(t *testing.T, pattern, text string) (found []string) {
 	return found
 }
 
-// command is a line of the README that starts with "$ ", and the output under it.
+// command is what follows a prompt, "$ ", in a page, and the output under it.
 type command struct{ line, want string }
 
+// isUnfinished reports whether a shell would read another line.
+func (c command) isUnfinished() bool {
+	return strings.HasSuffix(c.line, `\`) || strings.Count(c.line, "'")%2 == 1
+}
+
+// examples are commands in the order of their page.
+type examples []command
+
 // shellExamples returns the commands that follow a prompt in one section of a page.
-func shellExamples(t *testing.T, path, heading string) (all []command) {
-	section := excerpt(t, path, "\n## "+heading+"\n", "\n## ")
-	for _, m := range regexp.MustCompile("(?m)^\\$ (.*)\n((?:[^$`\n].*\n)*)").FindAllStringSubmatch(section, -1) {
-		all = append(all, command{m[1], m[2]})
+func shellExamples(t *testing.T, path, heading string) (all examples) {
+	indent := ""      // A block in a list is indented.
+	var last *command // This is nil outside a block, and before its first prompt.
+	for line := range strings.SplitSeq(section(t, path, heading), "\n") {
+		text := strings.TrimPrefix(line, indent)
+		switch {
+		case isFence(line):
+			indent, _, _ = strings.Cut(line, "```")
+			last = nil
+		case last != nil && last.isUnfinished():
+			last.line += "\n" + text
+		case strings.HasPrefix(text, "$ "):
+			all = append(all, command{line: strings.TrimPrefix(text, "$ ")})
+			last = &all[len(all)-1]
+		case last != nil:
+			last.want += text + "\n"
+		}
 	}
-	require.NotEmpty(t, all)
+	require.NotEmpty(t, all, "%s has no commands under %q", path, heading)
 	return all
+}
+
+// upTo returns the commands up to and including the first that has this beginning.
+func (e examples) upTo(beginning string) examples {
+	for k, c := range e {
+		if strings.HasPrefix(c.line, beginning) {
+			return e[:k+1]
+		}
+	}
+	panic("no command of the section begins with " + beginning)
+}
+
+// after returns the commands that upTo leaves out.
+func (e examples) after(beginning string) examples { return e[len(e.upTo(beginning)):] }
+
+// without leaves out the commands that contain a text.
+func (e examples) without(text string) examples {
+	return slices.DeleteFunc(slices.Clone(e), func(c command) bool { return strings.Contains(c.line, text) })
+}
+
+// replace adapts the commands and their output, as a reader does whose names differ from those of the page.
+func (e examples) replace(oldAndNew ...string) (adapted examples) {
+	replacer := strings.NewReplacer(oldAndNew...)
+	for _, c := range e {
+		adapted = append(adapted, command{replacer.Replace(c.line), replacer.Replace(c.want)})
+	}
+	return adapted
 }
 
 // walkthrough reads the README's example of a cluster of two.
 func walkthrough(t *testing.T) (servers, curls []command) {
 	t.Helper()
-	examples := shellExamples(t, "../../README.md", "Start two nodes by hand")
-	for _, c := range examples {
+	for _, c := range shellExamples(t, "../../README.md", "Start two nodes by hand") {
 		if strings.HasPrefix(c.line, "curl ") {
 			curls = append(curls, c)
 		} else if strings.HasPrefix(c.line, "./bin/dbdb ") {

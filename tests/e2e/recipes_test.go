@@ -6,7 +6,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"testing"
 
 	"dbdb/tests/testkit"
@@ -17,7 +16,9 @@ import (
 
 var (
 	inlineRecipe = regexp.MustCompile("`((?:dbdb|curl|docker-compose|kubectl) [^`\n]* [|>] [^`\n]*)`")
-	sendsRequest = regexp.MustCompile(`curl .*localhost:|dbdb (get|set|del|lock|list|watch|export|import|status|members|transfer|finalize|health)\b`)
+	// pipelineAtPrompt matches a command whose exit code may not be that of dbdb. A quotation can span lines.
+	pipelineAtPrompt = regexp.MustCompile(`(?m)^ *\$ ([^'\n]* (?:\||&&) (?:[^'\n]|'[^']*')*)$`)
+	sendsRequest     = regexp.MustCompile(`curl .*localhost:|dbdb (get|set|del|lock|list|watch|export|import|status|members|transfer|finalize|health)\b`)
 	// These recipes run until they are stopped. The registration script has its own tests.
 	runsForever = regexp.MustCompile(`exec \./server|status --watch|make playground`)
 
@@ -27,7 +28,7 @@ var (
 )
 
 // stubs replace the tools that would change the machine. They succeed, so only a request can fail a recipe.
-const stubs = `for tool in docker docker-compose kubectl kill sudo; do eval "$tool() { :; }"; done; `
+const stubs = `for tool in docker docker-compose kubectl kill sudo set_aside; do eval "$tool() { :; }"; done; `
 
 // shellRecipes returns the manual's scripts that send a request to a node, and then end.
 func shellRecipes(t *testing.T) (recipes []string) {
@@ -36,9 +37,11 @@ func shellRecipes(t *testing.T) (recipes []string) {
 		require.NoError(t, err)
 		for _, page := range pages {
 			text := readFile(t, page)
-			for _, match := range slices.Concat(shellBlock.FindAllStringSubmatch(text, -1), inlineRecipe.FindAllStringSubmatch(text, -1)) {
-				if sendsRequest.MatchString(match[1]) && !runsForever.MatchString(match[1]) {
-					recipes = append(recipes, prompt.ReplaceAllString(match[1], ""))
+			for _, kind := range []*regexp.Regexp{shellBlock, inlineRecipe, pipelineAtPrompt} {
+				for _, match := range kind.FindAllStringSubmatch(text, -1) {
+					if sendsRequest.MatchString(match[1]) && !runsForever.MatchString(match[1]) {
+						recipes = append(recipes, prompt.ReplaceAllString(match[1], ""))
+					}
 				}
 			}
 		}

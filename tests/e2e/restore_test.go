@@ -1,44 +1,98 @@
 package e2e
 
 import (
-	"os/exec"
-	"slices"
+	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
-// restore replaces the cluster with the backup all.jsonl, using the commands and flags of the manual's steps.
-// It calls whileEmpty when the new cluster has formed, before the import.
-func restore(t *testing.T, servers []*server, whileEmpty func()) {
-	section := manualSection(t, "backup.md", "Restore into a new cluster")
-	step := func(number string) []string {
-		return find(t, "(?m)^"+number+`\. .*?`+"`(.*?)`", section)
-	}
-	for _, s := range servers {
+// This file follows backup.md.
+
+const backupPage = "../../cmd/dbdb/docs/backup.md"
+
+// newBackedUpNode returns a reader who has made the page's backup. A cluster of one node is enough for most restores.
+func newBackedUpNode(t *testing.T) (*reader, *server) {
+	r := newReader(t)
+	node1 := r.startNode(usualNode1)
+	r.run("dbdb set user/1 Ada; dbdb set user/2 Grace")
+	r.follow(shellExamples(t, backupPage, "Back up")...)
+	return r, node1
+}
+
+func TestRestoreOfDeletedKeysKeepsLaterWrites(t *testing.T) {
+	t.Parallel()
+	r, node1 := newBackedUpNode(t)
+	r.run("dbdb del user/2; dbdb set user/1 Lovelace; dbdb set user/3 Edsger")
+
+	r.follow(shellExamples(t, backupPage, "Restore deleted keys").without("grep")...)
+
+	assert.Equal(t, "user/1=Lovelace user/2=Grace user/3=Edsger", r.keys(node1))
+}
+
+// The other key's value looks like the lines that grep selects.
+func TestRestoreOfOnePrefixLeavesOtherKeysDeleted(t *testing.T) {
+	t.Parallel()
+	r, node1 := newBackedUpNode(t)
+	r.run(`dbdb set other '{"key":"user/9","since":1}'; dbdb export --to all.jsonl; dbdb del other; dbdb del user/2`)
+
+	r.follow(shellExamples(t, backupPage, "Restore deleted keys").after("dbdb import")...)
+
+	assert.Equal(t, "user/1=Ada user/2=Grace", r.keys(node1))
+}
+
+func TestRestoreOfChangedKeysKeepsNewKeys(t *testing.T) {
+	t.Parallel()
+	needsProgram(t, "jq")
+	r, node1 := newBackedUpNode(t)
+	r.run("dbdb set user/1 Lovelace; dbdb set user/3 Edsger")
+
+	r.follow(shellExamples(t, backupPage, "Restore changed keys")...)
+
+	assert.Equal(t, "user/1=Ada user/2=Grace user/3=Edsger", r.keys(node1))
+}
+
+// The first address of the line belongs to no running node.
+func TestBackupFromTheCrontab(t *testing.T) {
+	t.Parallel()
+	r := newReader(t)
+	r.startNode("dbdb --node-id node2 --raft-port 2222 --http-port 8222 --bootstrap").set("user/1", "Ada")
+	line := excerpt(t, backupPage, "```crontab\n0 * * * * ", "\n")
+	require.NotRegexp(t, `[^\\]%`, line, "cron ends the command at a bare percent sign")
+
+	output := r.run("mkdir backups; " + strings.ReplaceAll(line, `\%`, "%"))
+
+	assert.Empty(t, output, "cron mails any output")
+	backups, _ := filepath.Glob(filepath.Join(r.dir, "backups/dbdb-*T*.jsonl"))
+	require.Len(t, backups, 1)
+	assert.Contains(t, readFile(t, backups[0]), "Ada")
+}
+
+// restoreIntoNewCluster replaces the nodes of make run with the backup all.jsonl. It calls whileEmpty before the import.
+func restoreIntoNewCluster(r *reader, steps examples, whileEmpty func()) {
+	for _, s := range r.nodes {
 		s.loseData()
 	}
-	runCommand(t, servers, strings.Join(step("2"), " "))
-	for _, s := range servers {
-		usual := s.args
-		s.args = slices.Concat(usual, step("3"))
-		s.start()
-		s.args = usual
-	}
-	members := strings.Join(step("4"), " ")
-	awaitListedVoters(t, len(servers), func() *exec.Cmd { return servers[0].script(members) })
+	r.follow(steps.upTo("dbdb status")...)
 	whileEmpty()
-	runCommand(t, servers, strings.Join(step("5"), " "))
-	for _, s := range servers {
+	r.follow(steps.after("dbdb status")...)
+	for _, s := range r.nodes {
 		s.stop()
 	}
-	startAll(servers)
+	r.startCluster()
 }
 
 func TestRestoreNeverShowsRunningClientsAnEmptyStore(t *testing.T) {
 	t.Parallel()
-	servers := startCluster(t, 3)
-	app := startApplication(t, servers)
-	runCommand(t, servers, "dbdb export --to all.jsonl")
-	restore(t, servers, app.awaitDenial)
+	r := newReader(t)
+	node1, node2, node3 := r.startCluster()
+	app := startApplication(t, []*server{node1, node2, node3})
+	r.run("dbdb export --to all.jsonl")
+
+	steps := shellExamples(t, backupPage, "Restore into a new cluster").replace("2 keys", "3 keys")
+	restoreIntoNewCluster(r, steps, app.awaitDenial)
+
 	app.awaitRecovery()
 }

@@ -10,10 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"dbdb/tests/testkit"
-
 	"github.com/creack/pty"
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -53,10 +50,15 @@ func (s *server) writeScript(name, text string) {
 	require.NoError(s.t, os.WriteFile(filepath.Join(s.dir, name), []byte(text), 0o700))
 }
 
-// onTerminal runs a line on a terminal, and returns what that shows at the end.
+// onTerminal runs a line of a server's script on a terminal.
 func onTerminal(t *testing.T, s *server, line string) string {
 	t.Helper()
-	cmd := s.script(line)
+	return screenOf(t, s.script(line))
+}
+
+// screenOf runs a command on a terminal, and returns what that shows at the end.
+func screenOf(t *testing.T, cmd *exec.Cmd) string {
+	t.Helper()
 	screen, err := pty.Start(cmd)
 	require.NoError(t, err)
 	defer screen.Close()
@@ -64,19 +66,4 @@ func onTerminal(t *testing.T, s *server, line string) string {
 	_ = cmd.Wait()                 // some examples fail
 	text := strings.ReplaceAll(string(shown), "\r\n", "\n")
 	return regexp.MustCompile(`(?m)^.*\r`).ReplaceAllString(text, "")
-}
-
-// runCommand runs a line in the directory of the servers, and asks one that it does not name.
-func runCommand(t *testing.T, servers []*server, line string) {
-	t.Helper()
-	cmd := exec.Command("bash", "-c", line)
-	cmd.Dir, cmd.Env = servers[0].dir, append(os.Environ(), "PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"))
-	for _, s := range servers {
-		if s.isUp() && !strings.Contains(line, s.name) {
-			cmd.Env = append(cmd.Env, "DBDB_HTTP="+s.address())
-		}
-	}
-	out := mustRun(t, cmd)
-	indexWarning := testkit.Phrase("cmd/dbdb/client/import.go", "fencing tokens may repeat")
-	assert.NotContains(t, out, indexWarning)
 }

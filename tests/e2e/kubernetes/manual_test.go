@@ -11,14 +11,12 @@ import (
 	"sigs.k8s.io/json"
 )
 
-// inManual returns the first group of each match in the pages that have kubectl commands.
+// inManual returns the first group of each match in the page that has the kubectl commands.
 func inManual(t *testing.T, pattern string) (found []string) {
-	for _, page := range []string{"deployment.md", "backup.md"} {
-		text, err := os.ReadFile("../../../cmd/dbdb/docs/" + page)
-		require.NoError(t, err)
-		for _, match := range regexp.MustCompile(pattern).FindAllStringSubmatch(string(text), -1) {
-			found = append(found, match[1])
-		}
+	text, err := os.ReadFile("../../../cmd/dbdb/docs/deployment.md")
+	require.NoError(t, err)
+	for _, match := range regexp.MustCompile(pattern).FindAllStringSubmatch(string(text), -1) {
+		found = append(found, match[1])
 	}
 	require.NotEmpty(t, found)
 	return found

@@ -1,0 +1,192 @@
+package e2e
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"dbdb/tests/testkit"
+
+	"github.com/stretchr/testify/assert"
+)
+
+// This file follows recovery.md through a quorum loss and its complications.
+
+const recoveryPage = "../../cmd/dbdb/docs/recovery.md"
+
+// operator is a reader whose cluster has the two keys of the manual's examples. Only the first is in the backup.
+type operator struct {
+	*reader
+	node1, node2, node3 *server
+}
+
+func newOperator(t *testing.T) operator {
+	o := operator{reader: newReader(t)}
+	o.node1, o.node2, o.node3 = o.startCluster()
+	o.run("dbdb set user/1 Ada; dbdb export --to all.jsonl; dbdb set user/2 Grace")
+	o.node2.get("user/2") // After this read, node2 has the write.
+	return o
+}
+
+func (o operator) section(heading string) examples { return shellExamples(o.t, recoveryPage, heading) }
+
+// writeWithoutNode2 stops node2, and makes two writes that it misses.
+func (o operator) writeWithoutNode2() {
+	o.node2.stop()
+	o.run("dbdb set user/3 Edsger; dbdb del user/1")
+	o.node3.get("user/3")
+}
+
+// loseHosts kills node1 and node3, and keeps their data out of reach until bootHost.
+func (o operator) loseHosts() {
+	o.node1.kill()
+	o.node3.kill()
+	o.run("mkdir lost; mv data/node1 data/node3 lost")
+}
+
+// bootHost starts a lost node with its data, and with its old command line.
+func (o operator) bootHost(name, line string) *server {
+	o.run("mv lost/" + name + " data")
+	return o.startNode(line)
+}
+
+// recoverNode2 follows steps 3 and 4, which need no running node.
+func (o operator) recoverNode2() {
+	o.follow(o.section("3. Save each survivor's plan")...)
+	o.follow(o.section("4. Recover the best survivor")...)
+}
+
+// startRecoveredNode follows step 6, but for its look at the files of step 1.
+func (o operator) startRecoveredNode() {
+	o.follow(o.section("6. Start the recovered node").upTo("dbdb export")...)
+}
+
+// importMissedWrites imports node1.jsonl into a cluster to which clients have written.
+func (o operator) importMissedWrites() {
+	needsProgram(o.t, "jq")
+	o.follow(o.section("Import the missed writes")...)
+	steps := o.section("After clients have written")
+	o.follow(steps.upTo("sed")...)
+	listDifferences := shellExamples(o.t, backupPage, "Restore changed keys")[0]
+	o.run(strings.Replace(listDifferences.line, "all.jsonl", "missed.jsonl", 1))
+	o.follow(steps.after("sed")...)
+}
+
+// assertKeys checks that the three nodes are one cluster, which has these keys.
+func (o operator) assertKeys(want string) {
+	o.t.Helper()
+	nodes := []*server{o.node1, o.node2, o.node3}
+	awaitVoters(nodes)
+	for _, s := range nodes {
+		assert.Equal(o.t, want, o.keys(s), s.name)
+	}
+}
+
+// node1 usually has --bootstrap, so it would create an empty cluster. Its old data must survive too.
+func TestRecoveryAfterAQuorumLoss(t *testing.T) {
+	t.Parallel()
+	o := newOperator(t)
+	o.node3.kill()
+	o.node1.kill()
+
+	o.follow(o.section("1. Save what survives")...)
+	o.follow(o.section("2. Make sure that the majority is lost")...)
+	o.node2.stop()
+	o.recoverNode2()
+	o.follow(o.section("5. Set the other nodes' data aside")...)
+	o.follow(o.section("6. Start the recovered node")...)
+	o.follow(o.section("7. Let the other nodes join")...)
+
+	o.assertKeys("user/1=Ada user/2=Grace")
+	assert.FileExists(t, filepath.Join(o.dir, "data/node1.old/identity.json"))
+}
+
+// A client that cannot be stopped must not write before the import, which would delete that write.
+func TestRecoveryWithANewerBackup(t *testing.T) {
+	t.Parallel()
+	o := newOperator(t)
+	o.writeWithoutNode2()
+	o.run("dbdb export --to last-backup.jsonl")
+	o.loseHosts()
+
+	o.recoverNode2()
+	o.follow(o.section("A client cannot be stopped")...)
+	o.node2.expect(401, "PUT", "/v1/kv/stray", "acknowledged")
+	o.follow(o.section("A backup may be newer")...)
+	o.follow(o.section("Import the missed writes")...)
+	restoreAll := o.section("Before any client has written").replace("node1.jsonl", "last-backup.jsonl")
+	o.follow(restoreAll.replace("dbdb ", "dbdb --token-file recovery.token ")...)
+	o.node2.stop()
+	o.startNode(usualNode2)
+	o.follow(o.section("7. Let the other nodes join")...)
+
+	o.assertKeys("user/2=Grace user/3=Edsger")
+}
+
+func TestRecoveryOfTheWrongSurvivor(t *testing.T) {
+	t.Parallel()
+	o := newOperator(t)
+	o.writeWithoutNode2()
+	o.node3.kill()
+	o.node1.kill()
+	o.recoverNode2()
+
+	o.follow(o.section("A lost node returns")...)
+	o.nodes["8229"].stop()
+	o.follow(o.section("5. Set the other nodes' data aside")...)
+	o.startRecoveredNode()
+	o.follow(o.section("Import the missed writes")...)
+	o.follow(o.section("Before any client has written")...)
+	o.follow(o.section("7. Let the other nodes join")...)
+
+	o.assertKeys("user/2=Grace user/3=Edsger")
+}
+
+// The new cluster keeps its own writes, and a key that a client has deleted there must not come back.
+func TestLostNodeReturnsAfterARecovery(t *testing.T) {
+	t.Parallel()
+	o := newOperator(t)
+	o.writeWithoutNode2()
+	o.loseHosts()
+	o.recoverNode2()
+	o.startRecoveredNode()
+	o.startNode("dbdb --node-id node3 --raft-port 2223 --http-port 8223 --join localhost:8222")
+	awaitVoters([]*server{o.node2, o.node3})
+	o.run("dbdb del user/2 --http localhost:8222; dbdb set user/4 Barbara --http localhost:8222")
+	o.bootHost("node1", usualNode1)
+	testkit.Eventually(t, "node1 meets the new cluster", func() bool {
+		return strings.Contains(o.node1.report().Summary.Text, "another cluster")
+	})
+
+	o.node1.stop()
+	o.follow(o.section("A lost node returns")...)
+	o.nodes["8229"].stop()
+	o.importMissedWrites()
+	o.run("mv data/node1 data/node1.old")
+	o.follow(o.section("7. Let the other nodes join").without("node3")...)
+
+	o.assertKeys("user/3=Edsger user/4=Barbara")
+}
+
+// Both clusters acknowledge writes, and none of those is lost.
+func TestMajorityReturnsAfterARecovery(t *testing.T) {
+	t.Parallel()
+	o := newOperator(t)
+	o.node2.stop()
+	o.loseHosts()
+	o.recoverNode2()
+	o.startRecoveredNode()
+	o.run("dbdb del user/2 --http localhost:8222; dbdb set user/4 Barbara --http localhost:8222")
+	o.bootHost("node1", usualNode1)
+	o.bootHost("node3", usualNode3)
+	o.run("dbdb set user/3 Edsger; dbdb del user/1")
+
+	o.follow(o.section("A majority returns")...)
+	o.node1.stop()
+	o.node3.stop()
+	o.importMissedWrites()
+	o.follow(o.section("5. Set the other nodes' data aside")...)
+	o.follow(o.section("7. Let the other nodes join")...)
+
+	o.assertKeys("user/3=Edsger user/4=Barbara")
+}
