@@ -162,7 +162,7 @@ func (m *machine) grownCluster() (nodes []*testNode) {
 	return nodes
 }
 
-// The empty cluster has formed before the operator acts. The test follows "Two clusters" in dbdb help recover.
+// The empty cluster has formed before the operator acts. The test follows "Two clusters" in recovery.md.
 func TestSurvivorOfAGrownClusterReplacesTheEmptyCluster(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		nodes := m.grownCluster()
@@ -346,6 +346,6 @@ func TestHelpOfRecoverHasTheSteps(t *testing.T) {
 	code, stdout, _ := runOnce(t, nil, "help", "recover")
 
 	assert.Zero(t, code)
-	assert.Contains(t, stdout, "Choose the survivor whose last entry has the highest term.")
-	assert.Contains(t, stdout, "Two clusters:")
+	assert.Contains(t, stdout, "Choose the survivor whose last entry has the highest term")
+	assert.Contains(t, stdout, "--to recovered.jsonl")
 }

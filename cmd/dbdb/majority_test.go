@@ -242,34 +242,23 @@ func TestReportEndsWhenTheOldClusterHasNoLeader(t *testing.T) {
 	})
 }
 
-// The test follows "Two clusters" in dbdb help recover, after a recovery that a partition had made look necessary.
-func TestOperatorCanKeepTheOldClusterAndTheWritesOfBoth(t *testing.T) {
+// The test follows "A majority returns" in recovery.md, for a recovered node that has never served.
+func TestOldClusterCanBeKeptIfItReturnsBeforeTheRecoveredNodeStarts(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, node2, node3 := m.servingTrio()
 		haltAll(node1, node2, node3)
-		node3.recoverAlone()
+		code, _, stderr := node3.runRecover("--yes")
+		require.Zero(t, code, stderr)
 		revive(node1, node2)
-		node3.halt()
-		mustRun := func(n *testNode, args ...string) string {
-			code, stdout, stderr := m.runOnce(nil, append(args, "--http", n.addr())...)
-			require.Zero(t, code, stderr)
-			return stdout
-		}
-		mustRun(node1, "set", "in/old", "1")
 
 		node3.start("--join", node1.addr())
 		require.Equal(t, exitData, node3.awaitExit())
-		require.Contains(t, node3.log.String(), `read "Two clusters" in "dbdb help recover"`)
-		mustRun(node3.start().awaitReady(), "set", "in/recovered", "2")
-		export := t.TempDir() + "/recovered.jsonl"
-		mustRun(node3, "export", "--stale", "--to", export, "in/")
-		node3.halt()
-		require.NoError(t, os.Rename(node3.dir, node3.dir+".old"))
+		require.Contains(t, node3.log.String(), `read "Two clusters" in the manual's recovery.md`)
 		node1.remove("node3")
+		require.NoError(t, os.Rename(node3.dir, node3.dir+".damaged"))
 		node3.start("--join", node1.addr())
-		mustRun(node1, "import", export)
 
 		node3.awaitSummary("The cluster serves. One node may fail.")
-		assert.Regexp(t, `(?s)"in/old".*"in/recovered"`, mustRun(node3, "list", "in/"))
+		node3.requireX("node1")
 	})
 }

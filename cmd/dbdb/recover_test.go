@@ -43,11 +43,15 @@ func TestSurvivorContinuesAloneWithItsData(t *testing.T) {
 		require.Zero(t, code, stderr)
 		assert.Empty(t, stderr)
 		assert.Regexp(t, `\nDone: node1 is the only member of the new cluster [0-9a-f]{4}…\.
-1\. Keep clients away, and keep the lost nodes from starting again with their data\.
-   If one has come back, it may have later writes: first read "Two clusters" in "dbdb help recover"\.
-   Stop the other nodes, and set their data aside, but do not delete it\.
-2\. Start node1 with its old command line, .* If it has moved, use its new address .*
-3\. Start the others with --join `+node1.addr()+`, in place of --bootstrap\.
+All clients must be stopped, and the lost nodes must not start again with their data\.
+If one has come back, it may have later writes: first read "A lost node returns" in the manual's recovery\.md\.
+These steps of "dbdb help recover" remain:
+5\. Stop the other nodes, and set their data aside, but do not delete it\.
+6\. Start node1 with its old command line\. If it has moved, use its new address .*
+   Save its keys, .*
+     dbdb export --http `+node1.addr()+` --to recovered\.jsonl
+     tail .*
+7\. Start the others with --join `+node1.addr()+`, in place of --bootstrap\.
 `, stdout)
 
 		node1.start("--bootstrap").awaitReady()

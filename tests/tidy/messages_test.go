@@ -14,20 +14,27 @@ import (
 
 func TestTroubleshootingQuotesExistingMessages(t *testing.T) {
 	enterRoot(t)
-	var source strings.Builder
-	walk(t, func(path string) {
-		if strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") && !strings.HasPrefix(path, "tests/") {
-			source.WriteString(read(t, path))
-		}
-	})
+	source := shippedCode(t)
 	exampleValue := regexp.MustCompile(`\S*[\d…]\S*`)
 	quotations := regexp.MustCompile("(?m)^> .+").FindAllString(read(t, "cmd/dbdb/docs/troubleshooting.md"), -1)
 	require.NotEmpty(t, quotations)
 	for _, message := range codeInText.FindAllString(strings.Join(quotations, "\n"), -1) {
 		for _, fragment := range exampleValue.Split(strings.Trim(message, "`"), -1) {
-			assert.True(t, strings.Contains(source.String(), fragment), "%s: %q is not in the code", message, fragment)
+			assert.True(t, strings.Contains(source, fragment), "%s: %q is not in the code", message, fragment)
 		}
 	}
+}
+
+func TestMessagesCiteExistingSections(t *testing.T) {
+	enterRoot(t)
+	source := shippedCode(t)
+	citations := regexp.MustCompile(`"([^"\n]+)" in the\s+manual's (\w+\.md)`).FindAllStringSubmatch(source, -1)
+	require.NotEmpty(t, citations)
+	for _, citation := range citations {
+		heading, page := citation[1], citation[2]
+		assert.Contains(t, matches(headings.String(), read(t, "cmd/dbdb/docs/"+page)), heading, page)
+	}
+	assert.Empty(t, matches(`("[^"\n]+" in "dbdb help \w+")`, source), "a help text has no sections")
 }
 
 // testkit.Phrase explains why a check declares the phrases that it looks for.

@@ -12,81 +12,40 @@ import (
 // This file has what dbdb recover tells the operator. The command sees only one node's log, so it never chooses a
 // survivor, and never advises deleting data.
 
-// RecoverHelp has the whole procedure, because an operator may not have the manual. Every message about a lost quorum
-// or about two clusters leads here.
+// RecoverHelp has the eight steps, and leaves every complication to the manual. Every message about a lost quorum leads here.
 const RecoverHelp = `Recover only if a majority of the voters are lost for good. If they are only
 stopped or cut off, bring them back instead. A survivor is a node that still has
 its data. Writes that never reached the survivor that you recover are lost.
 
-1. Keep clients away until step 8. Before you stop any node, save the keys of each
-   running survivor, because its disk may be damaged. If an export fails, go on:
+If anything does not go as below, delete nothing, and read "Complications" in the
+manual's recovery.md (in cmd/dbdb/docs, installed under share/doc/dbdb). That
+includes a refusal, a newer backup, a message about another cluster or a split
+brain, and a lost node that comes back with its data, now or later.
+
+1. Stop all clients. Before you stop any node, export each running survivor,
+   because its disk may be damaged. If an export fails, go on:
      dbdb export --stale --http <address> --to <new file>
    Copy your last backup too, so that no later export can replace it.
-2. Run dbdb status against every running node. If the nodes belong to two clusters,
-   read "Two clusters" below. If your cluster serves, do not recover. Otherwise:
-   Stop all nodes. Keep the lost nodes from starting again, even if their hosts
-   boot: with their data, they revive the old cluster.
-3. On every survivor, run dbdb recover without --yes, and save the plan. That changes
-   nothing, and prints the node's cluster and last log entry. A removed node needs
-   --even-if-removed: make sure that its cluster does not live on elsewhere.
-   If the plans name different clusters, first read "Two clusters" below.
-   If the data of every survivor is corrupt, read "Backups" below.
-4. Choose the survivor whose last entry has the highest term. Compare indexes
-   only if the terms are equal. Do not choose by dbdb status, because the worse
-   log can have the higher index. On that node, repeat the command with --yes.
-5. If a lost node has come back with its data, now or later, read "Two clusters"
-   before you touch it. Set the data of all other nodes aside: give the data
-   directory a new, unused name or, if it is a mount point, move its contents into
-   a new subfolder.
-6. Start the recovered node with its old command line. If it refuses because of its
-   --join, or its dbdb status reports a split brain, read "Two clusters". Check your
-   keys, as "Backups" explains.
+2. Run dbdb status against every running node. If your cluster serves, do not
+   recover. Stop all nodes. Keep the lost nodes from starting again, even if their
+   hosts boot: with their data, they revive the old cluster.
+3. On every survivor, run dbdb recover without --yes, which changes nothing. Save
+   the plans. They must all name the same old cluster.
+4. Choose the survivor whose last entry has the highest term, and among equal terms
+   the highest index. On that node, repeat the command with --yes.
+5. Set the data of all other nodes aside: give the data directory a new, unused
+   name or, if it is a mount point, move its contents into a new subfolder.
+6. Start the recovered node with its old command line. Save its keys, and check
+   that no file of step 1 has a higher index than this node's export of step 1:
+     dbdb export --http <address> --to recovered.jsonl
+     tail -n 1 <files of step 1>
 7. Start the others with --join and the recovered node's HTTP address, in place
    of --bootstrap. A node with --peers needs --join too, unless its list has that
-   address. Nodes that do not know that address can form an empty cluster.
-8. Let the clients return. Rename your usual backup file, because scheduled exports
-   may refuse to replace it. Delete the old data only once you miss nothing.
-
-Backups: a backup or an export may be newer than the survivor. Its last line has a
-field such as "since":"3f2a91bc-812", which names its cluster and its index. Among
-the files that have all keys of the plan's old cluster, take the highest index.
-* If that index is higher than the plan's, the file has writes that the survivor
-  lacks. Run dbdb import --exact with the file in step 6. An export of step 1 also
-  needs --force, and is safe here, because it is newer than the recovered keys.
-* Otherwise compare the file with the recovered keys all the same. A survivor that
-  was cut off as the leader can have the higher index, and still lack writes.
-* If no survivor can be recovered, restore the file into a new cluster, as the
-  manual's backup.md explains.
-
-Starting again from another survivor loses every write since the first recovery.
-So keep clients away, and run dbdb export. Then stop all nodes, set their data aside,
-copy back that survivor's data, and repeat steps 3 to 7. Do not import the new export
-in step 6, although its index is higher. Afterwards, import only the keys that you
-need, because an import overwrites the survivor's values: delete the other keys'
-lines, keep the file's last line, and do not use --exact. Keys that you had deleted
-may be back, so delete them again before step 8.
-
-Two clusters: their logs cannot be compared. If both have served, either may have
-writes that the other lacks, so save both before you give one up.
-a. Keep clients away. Export each cluster into a new file, as in step 1. If a node
-   refuses to start because of its --join, start it without that flag.
-   A lost node that has returned without a quorum cannot be exported. Stop it, and
-   compare its plan with the saved plans, as in step 4. If it is the best survivor,
-   start again from it, as above.
-b. Compare the exports, find out how the newer cluster began, and choose one to keep.
-   * A restore or dbdb recover was meant to replace the older cluster. Keep the
-     replacement, unless the older cluster has more of the writes that you need, as
-     after a recovery during a partition. If you keep the older cluster, fencing
-     tokens fall: reset the highest token in each resource that checks them.
-   * Nodes without data may have formed a cluster by accident, even after a recovery.
-     Keep the cluster that has your keys, even if it has no quorum.
-c. Stop all nodes of the cluster that you give up, and set their data aside as in
-   step 5. Do not recover them.
-d. Start the nodes of the cluster that you keep. If they do not form a quorum,
-   recover one of them, from step 2. Otherwise run dbdb members remove for each
-   stopped node that dbdb members lists, and let the stopped nodes join as in step 7.
-e. From the other cluster's export, import only the keys that you need, as above.
-   Ignore any advice to use --advance-index. Then let the clients return.
+   address. Nodes that do not know that address can form an empty cluster, so check
+   that the recovered node's dbdb status lists them all.
+8. Start the clients. Rename a backup file that scheduled exports reuse, because
+   they may refuse to replace it. Keep the plans, files and old data until you
+   miss nothing, and no lost node can come back.
 `
 
 // printPlan prints what will happen, what may be lost, and what runs at the members' addresses.
@@ -145,7 +104,7 @@ func (r *recovery) warnings() (warnings []string) {
 	if slices.ContainsFunc(r.responders, isForeign) {
 		warnings = append(warnings, fmt.Sprintf("another cluster runs at the members' addresses. "+
 			"It may be a restore, a recovery or an accident, and may have writes that %s lacks. "+
-			`Before you give up either, read "Two clusters" in "dbdb help recover".`, r.self.Name()))
+			`Before you give up either, read "Two clusters" in the manual's recovery.md.`, r.self.Name()))
 	}
 	// A responder's status has its last index, but not the term of its last entry. A deposed leader can have the higher
 	// index and the worse log.
@@ -173,19 +132,29 @@ func (r *recovery) printNextSteps(id string) {
 	}
 }
 
-// nextSteps takes the recovered node's name and HTTP address.
-const nextSteps = `1. Keep clients away, and keep the lost nodes from starting again with their data.
-   If one has come back, it may have later writes: first read "Two clusters" in "dbdb help recover".
-   Stop the other nodes, and set their data aside, but do not delete it.
-2. Start %[1]s with its old command line, and check your keys. If it has moved, use its new address here and in step 3.
-3. Start the others with --join %[2]s, in place of --bootstrap.
+// nextSteps are the rest of RecoverHelp, with its numbers. They take the recovered node's name and HTTP address.
+const nextSteps = `All clients must be stopped, and the lost nodes must not start again with their data.
+If one has come back, it may have later writes: first read "A lost node returns" in the manual's recovery.md.
+These steps of "dbdb help recover" remain:
+5. Stop the other nodes, and set their data aside, but do not delete it.
+6. Start %[1]s with its old command line. If it has moved, use its new address here and in step 7.
+   Save its keys, and check that no file of step 1 has a higher index than this node's export of step 1:
+     dbdb export --http %[2]s --to recovered.jsonl
+     tail -n 1 <files of step 1>
+7. Start the others with --join %[2]s, in place of --bootstrap.
    A node with --peers needs --join too, unless its list has %[2]s. Otherwise they can form an empty cluster.
-If keys are missing, "dbdb help recover" says how to start again from another survivor.
+8. Start the clients. Rename a backup file that scheduled exports reuse. Keep the plans, files and old data.
+If keys are missing, or a backup is newer, read "Complications" in the manual's recovery.md.
 `
 
 // removedNextSteps takes the recovered node's name. Any node of the old cluster may have later writes than a removed node.
-const removedNextSteps = `1. Keep clients away. Keep the data of every other node, because it may have those writes.
-2. Start %[1]s with its old command line, and check your keys.
-3. Add new nodes with --join and the HTTP address of %[1]s.
-If another survivor turns up, "dbdb help recover" says how to start again from it.
+const removedNextSteps = `All clients must be stopped. These steps of "dbdb help recover" remain:
+5. Keep the data of every other node, because it may have those writes.
+6. Start %[1]s with its old command line.
+   Save its keys, and check that no backup has a higher index than the plan above:
+     dbdb export --http <address> --to recovered.jsonl
+     tail -n 1 <backups>
+7. Add new nodes with --join and the HTTP address of %[1]s.
+8. Start the clients. Rename a backup file that scheduled exports reuse. Keep the plans, files and old data.
+If another survivor turns up, or a backup is newer, read "Complications" in the manual's recovery.md.
 `
