@@ -3,7 +3,6 @@ package client
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/http"
 
@@ -37,8 +36,18 @@ type batcher struct {
 	// These fields describe the batch that is being filled.
 	operations [][]byte
 	size       int // in bytes
-	firstLine  int // 0 until the import's first key is added
+	firstLine  int
 }
+
+func newBatcher(ctx context.Context, c *client, count *counter) *batcher {
+	b := &batcher{client: c, count: count}
+	b.beginRound(ctx)
+	return b
+}
+
+func (b *batcher) hasFailed() bool { return b.round.Err() != nil }
+
+func (b *batcher) finish(_ context.Context, lastLine int) error { return b.endRound(lastLine) }
 
 func (b *batcher) beginRound(ctx context.Context) {
 	b.keys = map[string]bool{}
@@ -62,8 +71,7 @@ func (b *batcher) add(ctx context.Context, line int, key string, entry rawEntry)
 	}
 	b.keys[key] = true
 
-	object, _ := json.Marshal(entry) // Marshal cannot fail, because the fields come from valid JSON.
-	operation := append([]byte(`{"op":"set",`), object[1:]...)
+	operation := entry.operation(`"op":"set"`)
 	if b.size+len(operation) > batchBytes {
 		b.send(line - 1)
 	}

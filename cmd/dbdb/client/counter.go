@@ -35,6 +35,13 @@ func (c *counter) add(keys int) {
 	}
 }
 
+// addQuietly is like add, but shows no progress.
+func (c *counter) addQuietly(keys int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.keys += keys
+}
+
 func (c *counter) end() {
 	if c.out != nil {
 		fmt.Fprintf(c.out, "\r%s %s\n", countKeys(c.keys), c.done)
