@@ -103,11 +103,29 @@ func shippedCode(t *testing.T) string {
 	return code.String()
 }
 
-func TestAPIPageListsAllErrorCodesAndHeaders(t *testing.T) {
+// TestNamesMatch in tests/e2e/openapi checks the enum of ErrorCode. This test checks the table in its description.
+func TestOpenAPIExplainsEveryErrorCode(t *testing.T) {
 	enterRoot(t)
-	code, page := shippedCode(t), read(t, "httpapi/README.md")
-	assert.Equal(t, matches(`NewProblem\((\d+), "(\w+)"`, code), matches("(?m)^\\| (\\d+) \\| `(\\w+)` \\|", page))
-	assert.Equal(t, matches(`"(Dbdb-[\w-]+)"`, code), matches("`(Dbdb-[\\w-]+)`", page))
+	const rowWithMeaning = "(?m)^ +\\| (\\d+) \\| `(\\w+)` \\| \\S.* \\|$"
+
+	defined := matches(`NewProblem\((\d+), "(\w+)"`, shippedCode(t))
+	explained := matches(rowWithMeaning, read(t, "httpapi/openapi.yaml"))
+
+	require.NotEmpty(t, defined)
+	assert.Equal(t, defined, explained, "each code needs a row with its status and its meaning")
+}
+
+func TestDocumentedHeadersMatchTheCode(t *testing.T) {
+	enterRoot(t)
+	const parameterOrResponseHeader = `(?m)^ +(?:name: )?(Dbdb-[\w-]+)(?::|$)`
+
+	used := matches(`"(Dbdb-[\w-]+)"`, shippedCode(t))
+	declared := matches(parameterOrResponseHeader, read(t, "httpapi/openapi.yaml"))
+	taught := matches(`(Dbdb-[\w-]+)`, read(t, "httpapi/README.md"))
+
+	require.NotEmpty(t, used)
+	assert.Equal(t, used, declared, "openapi.yaml must declare every header")
+	assert.Subset(t, used, taught, "the API's page names a header that does not exist")
 }
 
 func TestMakeTargetsInDocumentsExist(t *testing.T) {
