@@ -1,6 +1,6 @@
 // Package httpapi serves the HTTP API of one node. Create a [Server] with [New], and then call
-// [Server.Serve] or use the Server as an http.Handler. README.md is the API's reference. To call the API
-// from Go, use package dbdb/httpapi/client instead.
+// [Server.Serve] or use the Server as an http.Handler. README.md teaches the API, and openapi.yaml is its
+// reference. To call the API from Go, use package dbdb/httpapi/client instead.
 //
 // Any node accepts any request. A handler parses the request, calls package cluster, and writes the
 // response. Package cluster does everything that involves Raft or other nodes, such as forwarding a
