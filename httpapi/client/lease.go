@@ -46,8 +46,8 @@ type Lease struct {
 // the last renewal, the cause also wraps that rejection. If the key is deleted or overwritten, or the client moves
 // to another cluster, the context ends at the next renewal with the cause [ErrLeaseLost].
 //
-// If the machine was suspended for longer than the lease, the context ends within a fifth of the TTL after it
-// wakes, and within 2 s, unless a renewal succeeds first.
+// The clock may jump past the end of the lease, because the machine was suspended or the clock was set forward. The
+// context then ends within a fifth of the TTL, and within 2 s, unless a renewal succeeds first.
 func (l *Lease) Context() context.Context { return l.ctx }
 
 // Token returns the fencing token, which is larger for each later holder. It is the key's index.

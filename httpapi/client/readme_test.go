@@ -41,6 +41,22 @@ func TestREADMEShowsTheOtherExamplesInAtMost47Lines(t *testing.T) {
 	t.Log(lines, "lines")
 }
 
+// TestHistoricClientWorksInOtherModules in tests/e2e runs the first program, and compares its output.
+func TestREADMEShowsTheOutputsOfTheExamples(t *testing.T) {
+	var verified []string
+	outputComment := regexp.MustCompile(`(?s)// Output:\s(.*?)\n}`)
+	for _, comment := range outputComment.FindAllStringSubmatch(readFiles(t, "example*_test.go"), -1) {
+		verified = append(verified, strings.ReplaceAll(comment[1], "\t// ", ""))
+	}
+
+	shown := regexp.MustCompile("(?s)```text\n(.*?)\n```").FindAllStringSubmatch(readFiles(t, "README.md"), -1)
+
+	require.NotEmpty(t, shown)
+	for _, output := range shown {
+		assert.Contains(t, verified, output[1])
+	}
+}
+
 func TestRecipesShowTheElectionExample(t *testing.T) {
 	recipes := readFiles(t, "../../cmd/dbdb/docs/recipes.md")
 

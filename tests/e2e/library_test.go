@@ -17,11 +17,15 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+const clientPage = "../../httpapi/client/README.md"
+
 // The commands of the client's page make a program of another module, with the packages of a git repository.
 // Then it counts on three servers, also when one of them is killed.
 func TestHistoricPackagesWorkInOtherModules(t *testing.T) {
 	main := readFile(t, "../study/counter/main.go")
-	app := buildOutside(t, map[string]string{"main.go": main})
+	module := newOutsideModule(t)
+	module.build(map[string]string{"main.go": main})
+	app := module.dir
 	ports := freePorts(6)
 	args := []string{"", fmt.Sprintf("%d/%d", ports[0], ports[3]), fmt.Sprintf("%d/%d", ports[1], ports[4]), fmt.Sprintf("%d/%d", ports[2], ports[5])}
 	var servers [3]*exec.Cmd
@@ -67,8 +71,18 @@ func TestHistoricPackagesWorkInOtherModules(t *testing.T) {
 	}
 }
 
-// The client's examples become one program of another module.
+// Another module runs the first program of the client's page, and then all of the client's examples as one program.
 func TestHistoricClientWorksInOtherModules(t *testing.T) {
+	module := newOutsideModule(t)
+	address := startSingleNode(t).address()
+
+	firstProgram := excerpt(t, clientPage, "```go\n", "```")
+	command, shown, _ := strings.Cut(excerpt(t, clientPage, "```\n$ ", "```"), "\n")
+	testkit.WriteFile(t, filepath.Join(module.dir, "main.go"), firstProgram)
+	module.run("go mod tidy")
+	printed := module.run(strings.ReplaceAll(command, "localhost:8221", address))
+	assert.Equal(t, shown, printed, command)
+
 	examples, err := filepath.Glob("../../httpapi/client/example*_test.go")
 	require.NoError(t, err)
 	files, calls, want := map[string]string{}, "", ""
@@ -80,37 +94,55 @@ func TestHistoricClientWorksInOtherModules(t *testing.T) {
 		want += strings.TrimSpace(strings.NewReplacer("\t// ", "", "\n}", "").Replace(output)) + "\n"
 	}
 	files["main.go"] = "package main\nfunc main() { " + calls + "}"
-	app := buildOutside(t, files)
-	program := exec.Command(filepath.Join(app, "counter"))
-	program.Env = append(program.Environ(), "DBDB_HTTP="+startSingleNode(t).address())
+	module.build(files)
+	program := exec.Command(filepath.Join(module.dir, "counter"))
+	program.Env = append(program.Environ(), "DBDB_HTTP="+address)
 	out, err := program.Output()
 	require.NoError(t, err)
 	assert.Equal(t, want, string(out))
-	modules := readFile(t, filepath.Join(app, "go.mod"))
+	modules := readFile(t, filepath.Join(module.dir, "go.mod"))
 	assert.NotContains(t, modules, "indirect", "the client pulls in other modules")
 }
 
-// buildOutside builds the files as app/counter, with the commands of the client's page and a git URL for HEAD.
-func buildOutside(t *testing.T, files map[string]string) (app string) {
-	requireCommit(t, "HEAD")
-	dir := t.TempDir()
-	shell(t, "git", "clone", "-q", "--bare", "../..", filepath.Join(dir, "x/dbdb.git"))
-	app = filepath.Join(dir, "counter")
-	require.NoError(t, os.Mkdir(app, 0o700))
-	for name, text := range files {
-		testkit.WriteFile(t, filepath.Join(app, name), text)
-	}
+// outsideModule is a user's module, which gets dbdb from a git URL for HEAD.
+type outsideModule struct {
+	t   *testing.T
+	dir string
+	env []string
+}
 
-	commands := "go mod init " + excerpt(t, "../../httpapi/client/README.md", "```bash\ngo mod init ", "```") + "go build -o counter"
+// newOutsideModule runs the commands of the client's page in an empty folder.
+func newOutsideModule(t *testing.T) outsideModule {
+	requireCommit(t, "HEAD")
+	root := t.TempDir()
+	repository := filepath.Join(root, "x/dbdb.git")
+	shell(t, "git", "clone", "-q", "--bare", "../..", repository)
 	branch := shell(t, "git", "rev-parse", "--abbrev-ref", "HEAD")
 	if strings.TrimSpace(branch) != "main" {
-		shell(t, "git", "-C", filepath.Join(dir, "x/dbdb.git"), "branch", "-f", "main", "HEAD")
+		shell(t, "git", "-C", repository, "branch", "-f", "main", "HEAD")
 	}
-	build := exec.Command("bash", "-ec", commands)
-	build.Dir = app
-	build.Env = append(os.Environ(), "GOPRIVATE=git.example.com", "GIT_CONFIG_COUNT=1",
+
+	m := outsideModule{t: t, dir: filepath.Join(root, "counter")}
+	m.env = append(os.Environ(), "GOPRIVATE=git.example.com", "GIT_CONFIG_COUNT=1",
 		"GOFLAGS=-modcacherw -trimpath", "CGO_ENABLED=0", // share the build cache with buildBinary
-		"GIT_CONFIG_KEY_0=url."+dir+"/.insteadOf", "GIT_CONFIG_VALUE_0=https://git.example.com/")
-	mustRun(t, build)
-	return app
+		"GIT_CONFIG_KEY_0=url."+root+"/.insteadOf", "GIT_CONFIG_VALUE_0=https://git.example.com/")
+	require.NoError(t, os.Mkdir(m.dir, 0o700))
+	m.run("go mod init " + excerpt(t, clientPage, "```bash\ngo mod init ", "```"))
+	return m
+}
+
+// run runs shell commands in the module's folder, and returns their output.
+func (m outsideModule) run(commands string) string {
+	cmd := exec.Command("bash", "-ec", commands)
+	cmd.Dir = m.dir
+	cmd.Env = m.env
+	return mustRun(m.t, cmd)
+}
+
+// build adds the files to the module, and builds it as the program "counter".
+func (m outsideModule) build(files map[string]string) {
+	for name, text := range files {
+		testkit.WriteFile(m.t, filepath.Join(m.dir, name), text)
+	}
+	m.run("go mod tidy; go build -o counter")
 }
