@@ -32,6 +32,7 @@ func delCommand(c *client) Command {
 		}},
 		outputFlags: c.formatFlags(textOrJSON),
 		Details:     delHelp,
+		exitCodes:   conditionalExitCodes,
 		run:         d.run,
 	}
 }

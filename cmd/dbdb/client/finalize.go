@@ -17,6 +17,7 @@ func finalizeCommand(c *client) Command {
 		Name:        "finalize",
 		Help:        "enable an upgrade's new features, which ends the ability to roll back",
 		outputFlags: c.formatFlags(textOrJSON),
+		exitCodes:   writeExitCodes,
 		run:         c.finalize,
 	}
 }

@@ -40,6 +40,7 @@ func removeMemberCommand(c *client) Command {
 		words:       "<name>",
 		Help:        "remove a member from the cluster",
 		outputFlags: c.formatFlags(textOrJSON),
+		exitCodes:   writeExitCodes,
 		run:         c.removeMember,
 	}
 }

@@ -31,6 +31,7 @@ func setCommand(c *client) Command {
 		}},
 		outputFlags: c.formatFlags(textOrJSON),
 		Details:     setHelp,
+		exitCodes:   conditionalExitCodes,
 		run:         s.run,
 	}
 }

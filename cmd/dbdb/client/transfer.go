@@ -16,6 +16,7 @@ func transferCommand(c *client) Command {
 		words:       "[<name>]",
 		Help:        "transfer leadership to another member",
 		outputFlags: c.formatFlags(textOrJSON),
+		exitCodes:   writeExitCodes,
 		run:         c.transfer,
 	}
 }
