@@ -9,7 +9,7 @@
 // # Where things belong
 //
 // This package holds the routes and their handlers. A new endpoint needs a route in route.go, an access
-// rule in auth.go, and a description in openapi.yaml and README.md. To follow a write and a read, read
+// rule in auth.go, and a description in openapi.yaml. To follow a write and a read, read
 // route.go, kv.go, apply.go and get.go, in that order. The other files are:
 //
 //   - Handlers: list.go (scans and watches), queue.go (lock queues), cluster.go (status and membership),

@@ -221,7 +221,7 @@ func TestExamplesInTheHelp(t *testing.T) {
 
 // Three machines run each line at nearly the same time.
 func TestLeaseRecipes(t *testing.T) {
-	text := readFile(t, "../../cmd/dbdb/docs/recipes.md")
+	text := readFile(t, recipesPage)
 	s := startSingleNode(t)
 	for script, want := range map[string]string{
 		"backup.sh":  "begin\nnightly\nend\n",
@@ -247,7 +247,7 @@ func TestCompareAndSwapRecipeLosesNoIncrement(t *testing.T) {
 	needsFastMachine(t)
 	t.Parallel()
 	needsProgram(t, "jq")
-	loop := shellBlock.FindStringSubmatch(manualSection(t, "recipes.md", "Compare-and-swap"))[1]
+	loop := shellBlock.FindStringSubmatch(section(t, recipesPage, "Compare-and-swap"))[1]
 	s := newSingleNode(t)
 	s.flags("--bootstrap", "--advance-index") // jq must not round large indexes
 	s.start()

@@ -28,8 +28,8 @@ func (c *composition) runScript(text string) {
 
 // task returns the command of the manual's table whose task ends with these words.
 func (c *composition) task(ending string) string {
-	section := manualSection(c.t, "deployment.md", "Docker Compose")
-	return strings.Join(find(c.t, ending+" \\| `(.*)`", section), " ")
+	table := section(c.t, deploymentPage, "Docker Compose")
+	return strings.Join(find(c.t, ending+" \\| `(.*)`", table), " ")
 }
 
 // restore backs up and restores as the manual says, while an application runs on the host.
@@ -93,7 +93,7 @@ func (c *composition) files(pattern string) []string {
 }
 
 // upgradeRecipe returns the manual's commands for a rolling upgrade.
-func (c *composition) upgradeRecipe() string { return c.blocks("Docker Compose", 1)[0] }
+func (c *composition) upgradeRecipe() string { return c.blocks("Upgrade with Compose", 1)[0] }
 
 // upgrade replaces each container as the manual says, while a client holds a lock.
 func (c *composition) upgrade() {

@@ -50,11 +50,6 @@ func section(t *testing.T, path, heading string) string {
 
 func isFence(line string) bool { return strings.HasPrefix(strings.TrimSpace(line), "```") }
 
-// manualSection returns a section of a page in cmd/dbdb/docs.
-func manualSection(t *testing.T, page, heading string) string {
-	return section(t, "../../cmd/dbdb/docs/"+page, heading)
-}
-
 func find(t *testing.T, pattern, text string) (found []string) {
 	for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
 		found = append(found, strings.Fields(m[1])...)
@@ -110,9 +105,13 @@ func (e examples) upTo(beginning string) examples {
 // after returns the commands that upTo leaves out.
 func (e examples) after(beginning string) examples { return e[len(e.upTo(beginning)):] }
 
-// without leaves out the commands that contain a text.
-func (e examples) without(text string) examples {
-	return slices.DeleteFunc(slices.Clone(e), func(c command) bool { return strings.Contains(c.line, text) })
+// with returns the commands that contain a text.
+func (e examples) with(text string) examples {
+	selected := slices.DeleteFunc(slices.Clone(e), func(c command) bool { return !strings.Contains(c.line, text) })
+	if len(selected) == 0 {
+		panic("no command of the section contains " + text)
+	}
+	return selected
 }
 
 // replace adapts the commands and their output, as a reader does whose names differ from those of the page.

@@ -73,27 +73,3 @@ func TestServiceOfThePackage(t *testing.T) {
 		return append(find(t, `(?m)^Environment=(.*)`, unit), find(t, `(?m)^#(DBDB_PEERS=.*)`, read("dbdb.conf"))...), nil
 	})
 }
-
-func TestBootstrapCommandOfTheManual(t *testing.T) {
-	needsFastMachine(t)
-	t.Parallel()
-	deployed(t, [3]string{"host1", "host2", "host3"}, func(read func(string) string, host string) (env, args []string) {
-		return nil, find(t, `(?m)^dbdb (--node-id .*)`, strings.NewReplacer("$HOST", host, "0.0.0.0", host).Replace(read("../docs/deployment.md")))
-	})
-}
-
-func TestJoinCommandOfTheManual(t *testing.T) {
-	t.Parallel()
-	servers := startCluster(t, 3)
-	ports := freePorts(2)
-	added := newServer(t, 4, t.TempDir(), ports[0], ports[1])
-	onThisHost := strings.NewReplacer(
-		"host1:8221", servers[1].address(), // The manual allows any member, so this is not the founder.
-		"host4", "127.0.0.1", "0.0.0.0", "127.0.0.1",
-		"8221", fmt.Sprint(added.httpPort), "2221", fmt.Sprint(added.raftPort),
-	)
-	section := manualSection(t, "membership.md", "Add a node")
-	added.args = find(t, `(?m)^dbdb (.*)`, onThisHost.Replace(section))
-	added.start()
-	awaitVoters(append(servers, added))
-}

@@ -21,13 +21,14 @@ type reader struct {
 	t       *testing.T
 	dir     string
 	ports   map[string]string  // the free port for each port of the pages
-	nodes   map[string]*server // by the HTTP port of the pages
+	nodes   map[string]*server // by the host in --bind, if any, and the HTTP port of the pages
 	exports string             // the export commands so far, which each later command repeats
 }
 
 var (
 	portOfThePages = regexp.MustCompile(`\b[289]22\d\b`)
-	nodeCommand    = regexp.MustCompile(`^dbdb --node-id (\S+) .*--http-port (\d+)`)
+	nodeCommand    = regexp.MustCompile(`(?s)^dbdb --node-id (\S+) .*--http-port (\d+)`)
+	bindFlag       = regexp.MustCompile(`--bind (\S+)`)
 	// A reader repeats these commands until the cluster has settled. They change nothing.
 	reportCommand = regexp.MustCompile(`^dbdb (status|members)( --.*)?$`)
 )
@@ -88,12 +89,18 @@ func (r *reader) startNode(line string) *server {
 	r.t.Helper()
 	match := nodeCommand.FindStringSubmatch(line)
 	name, port := match[1], match[2]
-	if r.nodes[port] == nil {
-		httpPort, _ := strconv.Atoi(r.freePort(port))
-		r.nodes[port] = newServer(r.t, 0, r.dir, httpPort, 0)
+	host := ""
+	if bind := bindFlag.FindStringSubmatch(line); bind != nil {
+		host = bind[1]
 	}
-	s := r.nodes[port]
+	s := r.nodes[host+port]
+	if s == nil {
+		httpPort, _ := strconv.Atoi(r.freePort(port))
+		s = newServer(r.t, 0, r.dir, httpPort, 0)
+		r.nodes[host+port] = s
+	}
 	require.False(r.t, s.isUp(), "%s still runs on port %s", s.name, port)
+	s.host = host
 	s.name = name
 	s.via = append([]string{"env"}, r.environment()...)
 	s.binary = "bash"

@@ -163,7 +163,7 @@ func TestLostNodeReturnsAfterARecovery(t *testing.T) {
 	o.nodes["8229"].stop()
 	o.importMissedWrites()
 	o.run("mv data/node1 data/node1.old")
-	o.follow(o.section("7. Let the other nodes join").without("node3")...)
+	o.follow(o.section("7. Let the other nodes join").with("--node-id node1")...)
 
 	o.assertKeys("user/3=Edsger user/4=Barbara")
 }

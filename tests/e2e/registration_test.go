@@ -30,7 +30,7 @@ type registration struct {
 func register(t *testing.T, s *server, ttl string) *registration {
 	needsProgram(t, "jq")
 	needsProgram(t, "curl")
-	text := readFile(t, "../../cmd/dbdb/docs/recipes.md")
+	text := readFile(t, recipesPage)
 	script := regexp.MustCompile(`(?ms)^#!/bin/bash$.*?^exec ./server$`).FindString(text)
 	require.NotEmpty(t, script)
 	nodes := newSingleNode(t).address() + "," + s.address()

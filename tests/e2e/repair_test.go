@@ -172,7 +172,7 @@ func TestRepairOfANewAddress(t *testing.T) {
 	o.node1.set("user/3", "Edsger")
 	o.node3.stop()
 
-	o.follow(shellExamples(t, "../../cmd/dbdb/docs/membership.md", "Move a node")...)
+	o.follow(shellExamples(t, membershipPage, "Move a node")...)
 
 	o.node3 = o.nodes["8224"]
 	o.assertKeys(withLastWrite)

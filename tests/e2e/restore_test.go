@@ -27,7 +27,7 @@ func TestRestoreOfDeletedKeysKeepsLaterWrites(t *testing.T) {
 	r, node1 := newBackedUpNode(t)
 	r.run("dbdb del user/2; dbdb set user/1 Lovelace; dbdb set user/3 Edsger")
 
-	r.follow(shellExamples(t, backupPage, "Restore deleted keys").without("grep")...)
+	r.follow(shellExamples(t, backupPage, "Restore deleted keys").upTo("dbdb import")...)
 
 	assert.Equal(t, "user/1=Lovelace user/2=Grace user/3=Edsger", r.keys(node1))
 }
@@ -68,6 +68,17 @@ func TestBackupFromTheCrontab(t *testing.T) {
 	backups, _ := filepath.Glob(filepath.Join(r.dir, "backups/dbdb-*T*.jsonl"))
 	require.Len(t, backups, 1)
 	assert.Contains(t, readFile(t, backups[0]), "Ada")
+}
+
+func TestCopyToAnotherPrefixIsExact(t *testing.T) {
+	t.Parallel()
+	r := newReader(t)
+	node1 := r.startNode(usualNode1)
+	r.run("dbdb set prod/mode fast; dbdb set staging/mode slow; dbdb set staging/old 1")
+
+	r.run(shellBlock.FindStringSubmatch(section(t, backupPage, "Copy keys"))[1])
+
+	assert.Equal(t, "prod/mode=fast staging/mode=fast", r.keys(node1))
 }
 
 // restoreIntoNewCluster replaces the nodes of make run with the backup all.jsonl. It calls whileEmpty before the import.

@@ -13,7 +13,8 @@ import (
 
 var (
 	columnGap = regexp.MustCompile(` {2,}|\t`)
-	number    = regexp.MustCompile(`^\d+$`)
+	// measurement matches an index or a latency. A dash stands for one that is not known.
+	measurement = regexp.MustCompile(`^(\d+|[\d.]+(µs|ms|s)|-)$`)
 
 	// varying matches what differs between two runs of the same commands.
 	varying = []struct {
@@ -21,14 +22,16 @@ var (
 		placeholder string
 	}{
 		{regexp.MustCompile(`\b[0-9a-f]{4}…`), "<ID>"},
-		{regexp.MustCompile(`\b(index|term|entry)(":| )\d+`), "$1$2<N>"},
+		{regexp.MustCompile(`\b(index|term|entry|token)(":| )\d+`), "$1$2<N>"},
 		{regexp.MustCompile(`\b([0-9a-f]{8}(-\d+)?|[0-9a-f]{12}|[0-9a-f]{32})\b`), "<ID>"},
 		{regexp.MustCompile(`\b\d\d:\d\d:\d\d\b`), "<time>"},
+		{regexp.MustCompile(`^Leader: \w+`), "Leader: <name>"},
+		{regexp.MustCompile(`LAST \d+ SECONDS?|[─━╌×][─━╌× ]*`), "<timeline>"},
 	}
 )
 
-// normalize replaces the IDs, indexes, terms and times of day in an output, and the numbers that fill a table's cell.
-// It also removes the alignment of columns, which depends on those.
+// normalize replaces what varies in an output, including the measurements in a table's cells. It also removes the
+// alignment of columns, which depends on those.
 func normalize(output string) string {
 	var lines strings.Builder
 	for line := range strings.Lines(output) {
@@ -37,7 +40,7 @@ func normalize(output string) string {
 		}
 		cells := columnGap.Split(strings.TrimSpace(line), -1)
 		for k, cell := range cells {
-			if len(cells) > 1 && number.MatchString(cell) {
+			if len(cells) > 1 && measurement.MatchString(cell) {
 				cells[k] = "<N>"
 			}
 		}
@@ -86,6 +89,7 @@ func TestShownOutputMayDifferInWhatVariesBetweenRuns(t *testing.T) {
 		"index 9, term 2\n":                       "index 812, term 5\n",
 		`{"index":9,"since":"3f2a61d0-9"}` + "\n": `{"index":12,"since":"68048874-12"}` + "\n",
 		"node1  9  node1.9a5c091e\n":              "node1  1024  node1.770a783b\n",
+		"node2  follower  -  ────\n":              "node2  follower  2ms  ━━──╌╌\n",
 		"since 10:38:23\n":                        "since 23:59:01\n",
 		"The node is cut off. …\n":                "The node is cut off. Start node1.\n",
 		"first\n…\nlast\n":                        "first\nsecond\n\nthird\nlast\n",

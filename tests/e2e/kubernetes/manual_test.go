@@ -13,7 +13,7 @@ import (
 
 // inManual returns the first group of each match in the page that has the kubectl commands.
 func inManual(t *testing.T, pattern string) (found []string) {
-	text, err := os.ReadFile("../../../cmd/dbdb/docs/deployment.md")
+	text, err := os.ReadFile("../../../cmd/dbdb/docs/kubernetes.md")
 	require.NoError(t, err)
 	for _, match := range regexp.MustCompile(pattern).FindAllStringSubmatch(string(text), -1) {
 		found = append(found, match[1])

@@ -19,9 +19,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The deployment guide tells operators to grep the log for the message that confirms a reload.
+// The manual tells operators to grep the log for the message that confirms a reload.
 func TestDocumentedPatternFindsTheLoadedMessage(t *testing.T) {
-	doc, err := os.ReadFile("../../docs/deployment.md")
+	doc, err := os.ReadFile("../../docs/kubernetes.md")
 	require.NoError(t, err)
 	command := regexp.MustCompile(`kubectl logs .* \| grep '(.+)'`).FindSubmatch(doc)
 	require.NotNil(t, command)

@@ -1,0 +1,49 @@
+package e2e
+
+import (
+	"path/filepath"
+	"testing"
+
+	"dbdb/tests/testkit"
+)
+
+// This file follows the examples of the README and the manual that use the cluster of make run.
+
+const recipesPage = "../../cmd/dbdb/docs/recipes.md"
+
+func TestKeyOfTheREADMESurvivesItsLeader(t *testing.T) {
+	t.Parallel()
+	r := newReader(t)
+	r.startCluster()
+
+	r.follow(shellExamples(t, "../../README.md", "Kill the leader").replace("./bin/dbdb", "dbdb")...)
+}
+
+// The page shows node1 as the leader, so this test needs a stable leader, and runs alone.
+func TestStatusOfTheManual(t *testing.T) {
+	r := newReader(t)
+	r.startCluster()
+	r.run("dbdb transfer node1")
+
+	r.follow(shellExamples(t, "../../cmd/dbdb/docs/monitoring.md", "Status")...)
+}
+
+func TestLockOfTheManual(t *testing.T) {
+	t.Parallel()
+	r := newReader(t)
+	r.startNode(usualNode1).ready()
+
+	r.follow(shellExamples(t, recipesPage, "Locks")...)
+}
+
+func TestFencingTokenRejectsAHolderThatHasPaused(t *testing.T) {
+	t.Parallel()
+	needsProgram(t, "curl")
+	needsProgram(t, "jq")
+	r := newReader(t)
+	r.startNode(usualNode1).ready()
+	job := shellBlock.FindStringSubmatch(section(t, recipesPage, "Fencing tokens"))[1]
+	testkit.WriteFile(t, filepath.Join(r.dir, "report.sh"), r.withFreePorts(job))
+
+	r.follow(shellExamples(t, recipesPage, "Fencing tokens").replace("--ttl 10s", "--ttl 4s")...)
+}
