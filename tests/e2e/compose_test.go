@@ -58,8 +58,9 @@ func (c *composition) restore() {
 func (c *composition) recover() {
 	c.run("rm", "-s", "-f", "node1")
 	shell(c.t, "docker", "volume", "rm", c.project+"_node1")
-	blocks := c.blocks("Recovery with Compose", 5)
-	exportAll, savePlans, recoverNode2, startOthers, unpackCopy := blocks[0], blocks[1], blocks[2], blocks[3], blocks[4]
+	blocks := c.blocks("Recovery with Compose", 6)
+	exportAll, savePlans, recoverNode2, startOthers := blocks[0], blocks[1], blocks[2], blocks[3]
+	unpackCopy, copyVolume := blocks[4], blocks[5]
 
 	plans, _ := c.script("set +e\n" + exportAll + savePlans).CombinedOutput() // node1 has no keys, and a plan exits with 2.
 	require.Equal(c.t, 2, strings.Count(string(plans), ".plan:  last log entry"), "%s", plans)
@@ -72,6 +73,8 @@ func (c *composition) recover() {
 
 	c.runScript(strings.Replace(unpackCopy, "COPY", "node3-*.tar", 1))
 	require.Contains(c.t, shell(c.t, binary, "log", filepath.Join(c.dir, "returned")), "node3 of cluster")
+	c.runScript("rm -r returned\n" + strings.Replace(copyVolume, "VOLUME:/data dbdb", c.project+"_node2:/data dbdb:"+c.project, 1))
+	require.FileExists(c.t, filepath.Join(c.dir, "returned/identity.json"))
 }
 
 // blocks returns the scripts of a section of the manual, which must have this many.

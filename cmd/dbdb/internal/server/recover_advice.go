@@ -39,6 +39,7 @@ brain, and a lost node that comes back with its data, now or later.
    that no file of step 1 has a higher index than this node's export of step 1:
      dbdb export --http <address> --to recovered.jsonl
      tail -n 1 <files of step 1>
+   If one has, or there is no such export, a backup may be newer: see recovery.md.
 7. Start the others with --join and the recovered node's HTTP address, in place
    of --bootstrap. A node with --peers needs --join too, unless its list has that
    address. Nodes that do not know that address can form an empty cluster, so check
@@ -144,7 +145,7 @@ These steps of "dbdb help recover" remain:
 7. Start the others with --join %[2]s, in place of --bootstrap.
    A node with --peers needs --join too, unless its list has %[2]s. Otherwise they can form an empty cluster.
 8. Start the clients. Rename a backup file that scheduled exports reuse. Keep the plans, files and old data.
-If keys are missing, or a backup is newer, read "Complications" in the manual's recovery.md.
+If keys are missing, a backup is newer, or this node has no export of step 1, read "Complications" in the manual's recovery.md.
 `
 
 // removedNextSteps takes the recovered node's name. Any node of the old cluster may have later writes than a removed node.
