@@ -348,4 +348,5 @@ func TestHelpOfRecoverHasTheSteps(t *testing.T) {
 	assert.Zero(t, code)
 	assert.Contains(t, stdout, "Choose the survivor whose last entry has the highest term")
 	assert.Contains(t, stdout, "--to recovered.jsonl")
+	assert.Contains(t, stdout, "2 usage error or only the plan was printed")
 }

@@ -1,6 +1,8 @@
 package e2e
 
 import (
+	"os/exec"
+	"regexp"
 	"runtime"
 	"testing"
 
@@ -43,6 +45,20 @@ func bootstrapThreeHosts(t *testing.T) *reader {
 	return r
 }
 
+func TestThreeHostsRestartWithTheSameCommand(t *testing.T) {
+	t.Parallel()
+	r := bootstrapThreeHosts(t)
+	for _, s := range r.nodes {
+		s.stop()
+	}
+
+	for _, s := range r.nodes {
+		s.start()
+	}
+
+	assert.Equal(t, "world", r.run("dbdb get hello"))
+}
+
 func TestThreeHostsAddAndRemoveANode(t *testing.T) {
 	t.Parallel()
 	r := bootstrapThreeHosts(t)
@@ -55,7 +71,9 @@ func TestThreeHostsAddAndRemoveANode(t *testing.T) {
 
 func TestThreeHostsKeepTheirKeysWhenTheyTurnOnHTTPS(t *testing.T) {
 	t.Parallel()
-	needsProgram(t, "openssl")
+	if version, _ := exec.Command("openssl", "version").Output(); !regexp.MustCompile(`^OpenSSL [3-9]`).Match(version) {
+		t.Skip("needs OpenSSL 3")
+	}
 	needsProgram(t, "curl")
 	r := bootstrapThreeHosts(t)
 	r.run("dbdb set before plain")

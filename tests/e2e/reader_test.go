@@ -29,6 +29,7 @@ var (
 	portOfThePages = regexp.MustCompile(`\b[289]22\d\b`)
 	nodeCommand    = regexp.MustCompile(`(?s)^dbdb --node-id (\S+) .*--http-port (\d+)`)
 	bindFlag       = regexp.MustCompile(`--bind (\S+)`)
+	errorMessage   = regexp.MustCompile(`(?m)^(dbdb|curl): `)
 	// A reader repeats these commands until the cluster has settled. They change nothing.
 	reportCommand = regexp.MustCompile(`^dbdb (status|members)( --.*)?$`)
 )
@@ -55,14 +56,22 @@ func (r *reader) follow(commands ...command) {
 	}
 }
 
-// compare runs a command on a terminal, and requires the output that the page shows.
+// compare runs a command on a terminal, and requires the output that the page shows. The command must succeed,
+// unless the page shows an error.
 func (r *reader) compare(c command) {
 	r.t.Helper()
-	run := func() string { return r.withPortsOfThePages(screenOf(r.t, r.script(c.line))) }
+	var cmd *exec.Cmd
+	run := func() string {
+		cmd = r.script(c.line)
+		return r.withPortsOfThePages(screenOf(r.t, cmd))
+	}
 	if reportCommand.MatchString(c.line) {
 		awaitShown(r.t, c, run)
 	} else {
 		requireShown(r.t, c, run())
+	}
+	if !errorMessage.MatchString(c.want) {
+		require.Zero(r.t, cmd.ProcessState.ExitCode(), "the exit code of %s", c.line)
 	}
 }
 

@@ -103,6 +103,8 @@ func TestShownOutputMustHaveTheSameWordsAndCounts(t *testing.T) {
 		"2 keys exported\n":        "2 keys imported\n",
 		"3 keys exported\n":        "2 keys exported\n",
 		"23\n":                     "24\n",
+		"node1  leader  9\n":       "node1  follower  9\n",
+		"node1  9  -\n":            "node1  9\n",
 		"node1  voter\n":           "node2  voter\n",
 		"old cluster: 3f2a…\n":     "old cluster: unknown\n",
 		"The node is cut off. …\n": "The node is cut off. Start node1.\nA second line\n",

@@ -18,7 +18,7 @@ func getCommand(c *client) Command {
 		Help:        "print the value of a key",
 		outputFlags: c.formatFlags(textOrJSON),
 		Details:     getHelp,
-		exitCodes:   "Exit codes: 0 success, 1 failure, 2 usage error, 3 key not found.\n",
+		exitCodes:   "Exit codes: 0 success, 1 failure, 2 usage error, 3 key not found,\n" + brokenPipeExitCode,
 		run:         c.get,
 	}
 }

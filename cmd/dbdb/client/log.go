@@ -57,8 +57,7 @@ committed: a later leader may overwrite the last ones.
   dbdb log data/node*
 
 Exit codes: 0 success (also with a torn write), 1 failure, 2 usage error,
-3 a directory cannot be used, 4 the data is corrupt.
-`
+3 a directory cannot be used, 4 the data is corrupt, ` + brokenPipeExitCode
 
 // dbdb log exits with the same codes as a node that starts on the same directory.
 const (

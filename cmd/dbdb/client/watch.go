@@ -30,7 +30,7 @@ func watchCommand(c *client) Command {
 		outputFlags: c.formatFlags(tableOrLines),
 		Details:     watchHelp,
 		configure:   func(cfg *dbdb.Config) { cfg.FixedEndpoints = false },
-		exitCodes:   "Exit codes: 0 ended by Ctrl-C, 1 failure, 2 usage error, 141 the reader of its output has exited.\n",
+		exitCodes:   "Exit codes: 0 ended by Ctrl-C, 1 failure, 2 usage error, " + brokenPipeExitCode,
 		run:         w.run,
 	}
 }
