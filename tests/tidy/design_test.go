@@ -1,0 +1,154 @@
+package tidy
+
+import (
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"dbdb/tests/mutants/mutant"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// This file checks what DESIGN.md and raft/README.md quote from runs and from the playground. A run of a mutant
+// needs its own build, which is too slow here. So these tests compare the pages with the source, and with the
+// transcripts, which TestScripts keeps equal to the real output.
+
+// histories returns DESIGN.md's excerpts of runs, which are the blocks that begin with a command.
+func histories(t *testing.T) []string {
+	t.Helper()
+	blocks := matches("(?s)```text\n(\\$ .*?)```", read(t, "DESIGN.md"))
+	require.NotEmpty(t, blocks)
+	return blocks
+}
+
+// readAll joins the files that match the pattern.
+func readAll(t *testing.T, pattern string) string {
+	t.Helper()
+	var text strings.Builder
+	for _, path := range glob(t, pattern) {
+		text.WriteString(read(t, path))
+	}
+	return text.String()
+}
+
+func TestHistoriesNameExistingRuns(t *testing.T) {
+	enterRoot(t)
+	for _, history := range histories(t) {
+		command, _, _ := strings.Cut(history, "\n")
+		names := matches(`(?:make mutant M=|#what-if/)([\w-]+)`, command)
+		require.Len(t, names, 1, "%s must run a mutant or an experiment", command)
+
+		_, err := mutant.Find(names[0])
+		assert.NoError(t, err, command)
+		if strings.Contains(command, "#what-if/") {
+			assert.NotEmpty(t, glob(t, "tests/study/playground/whatif/[0-9][0-9]-"+names[0]+".txt"), command)
+		}
+	}
+}
+
+// A mutant's run has other numbers than the transcripts, but the same words.
+func TestHistoriesQuoteExistingEvents(t *testing.T) {
+	enterRoot(t)
+	number := regexp.MustCompile(`\d+`)
+	comment := regexp.MustCompile(`(?m)^#.*`)
+	output := comment.ReplaceAllString(readAll(t, "tests/scripts/*/[^.]*.txt"), "")
+	// The transcripts do not have every result that a client can get.
+	clientResults := read(t, "tests/sim/operationtext.go")
+	known := number.ReplaceAllString(output+clientResults, "0")
+
+	for _, history := range histories(t) {
+		events := matches(`(?m)^n\d  (.+?)(?: +←.*)?$`, history)
+		require.NotEmpty(t, events, history)
+		for _, event := range events {
+			for phrase := range strings.SplitSeq(event, ": ") {
+				isKnown := strings.Contains(known, number.ReplaceAllString(phrase, "0"))
+				assert.True(t, isKnown, "DESIGN.md quotes %q, but the simulator prints no %q", event, phrase)
+			}
+		}
+	}
+}
+
+func TestHistoriesQuoteExistingFailures(t *testing.T) {
+	enterRoot(t)
+	source := readAll(t, "tests/sim/[^.]*.go") + readAll(t, "tests/sim/play/[^.]*.go")
+	// The fixed phrases stand between the values of the run, and the colons that join a failure's parts.
+	separator := regexp.MustCompile(`"[^"]*"|n?\d+(@\d+)?|: `)
+	failures := matches("(CHECK FAILED: [^`]+)", read(t, "DESIGN.md"))
+	require.NotEmpty(t, failures)
+
+	for _, failure := range failures {
+		unwrapped := strings.Join(strings.Fields(failure), " ")
+		for _, phrase := range separator.Split(unwrapped, -1) {
+			assert.True(t, strings.Contains(source, phrase), "DESIGN.md quotes %q, which is not in tests/sim", phrase)
+		}
+	}
+}
+
+// The playground makes the title of a lesson or a scenario from the name of its file.
+func TestDesignNamesExistingLessonsAndScenarios(t *testing.T) {
+	enterRoot(t)
+	design := read(t, "DESIGN.md")
+	for kind, folder := range map[string]string{"lesson": "00-lessons", "scenario": "*"} {
+		titles := matches(kind+` "([^"]+)"`, design)
+		require.NotEmpty(t, titles, kind)
+		for _, title := range titles {
+			name := strings.ReplaceAll(strings.ToLower(title), " ", "-")
+			files, err := filepath.Glob("tests/scripts/" + folder + "/[0-9][0-9]-" + name + ".txt")
+			require.NoError(t, err)
+			assert.NotEmpty(t, files, "DESIGN.md names the %s %q, which does not exist", kind, title)
+		}
+	}
+}
+
+func TestDesignNamesExistingExperiments(t *testing.T) {
+	enterRoot(t)
+	experiments := readAll(t, "tests/study/playground/whatif/[^.]*.txt")
+	unwrapped := strings.ReplaceAll(experiments, "\n  ", " ")
+	existing := matches(`(?m)^Change: (.+)\.$`, unwrapped)
+
+	named := matches(`experiment "([^"]+)"`, read(t, "DESIGN.md"))
+
+	require.NotEmpty(t, named)
+	assert.Subset(t, existing, named)
+}
+
+func TestDesignNamesThePuzzleOfItsRun(t *testing.T) {
+	enterRoot(t)
+	runAndPuzzle := regexp.MustCompile(`(?s)make mutant M=([\w-]+).*solves puzzle (\d+)`)
+	match := runAndPuzzle.FindStringSubmatch(invariants(t)["Fresh read round"])
+	require.NotNil(t, match)
+
+	name, number := match[1], match[2]
+	assert.FileExists(t, "tests/study/playground/puzzles/"+number+"-"+name+".txt")
+}
+
+func TestDrawnLogsAreThoseOfTheTranscript(t *testing.T) {
+	enterRoot(t)
+	transcript := read(t, "tests/scripts/02-replication/06-a-conflict-removes-the-entry-and-all-that-follow.txt")
+	rows := regexp.MustCompile(`(?m)^(n\d), \w+ +(│.*?│)  +(│.*│)$`).FindAllStringSubmatch(read(t, "DESIGN.md"), -1)
+	require.Len(t, rows, 2)
+
+	for _, row := range rows {
+		server, before, after := row[1], row[2], row[3]
+		for _, boxes := range []string{before, after} {
+			terms := strings.Fields(strings.ReplaceAll(boxes, "│", ""))
+			// In a transcript, a dot marks a committed entry.
+			log := regexp.MustCompile(`(?m)^` + server + `@\d+ +` + strings.Join(terms, `\.? +`) + `\.?$`)
+			assert.True(t, log.MatchString(transcript), "in the transcript, %s never has the log %v", server, terms)
+		}
+	}
+}
+
+func TestStudentsPageQuotesTheFirstElection(t *testing.T) {
+	enterRoot(t)
+	transcript := read(t, "tests/scripts/01-election/01-a-majority-of-votes-makes-a-leader.txt")
+	excerpts := matches("(?s)## Transcripts\n.*?```text\n(.*?)\n```", read(t, "raft/README.md"))
+	require.Len(t, excerpts, 1)
+
+	for commandAndOutput := range strings.SplitSeq(excerpts[0], "\n\n") {
+		assert.Contains(t, transcript, "\n"+commandAndOutput+"\n")
+	}
+}
