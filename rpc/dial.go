@@ -15,7 +15,7 @@ import (
 )
 
 // This file opens a sender's connections, backs off after failures, and reports which peers are
-// reachable.
+// reachable. It also finds a peer whose address has changed.
 
 // connect opens a connection to the peer's configured address. If that fails, the peer may have
 // moved, so it then tries the fallback address that Client.Moved recorded.

@@ -6,9 +6,9 @@ import (
 	"dbdb/raft"
 )
 
-// This file keeps a snapshot moving when only its own connection fails. A stateful firewall may cut
-// that connection and spare the Raft connection. The follower would then never catch up. It would not
-// help to elect another leader either, because it still hears the heartbeats.
+// This file notices a broken snapshot connection, and keeps the snapshot moving without it. A stateful
+// firewall may cut that connection and spare the Raft connection. The follower would then never catch
+// up. It would not help to elect another leader either, because it still hears the heartbeats.
 
 // snapshotPingTimeout applies to a ping on the snapshot connection while the Raft connection works. It
 // is longer than a heartbeat's timeout, because closing a connection that has only lost a few packets

@@ -2,6 +2,8 @@ package client
 
 import "context"
 
+// This file holds the changes that wait for the consumer of a watch.
+
 const (
 	// maxMergedBytes limits a merged batch. Beyond it, the watch stops reading until its consumer has caught up.
 	maxMergedBytes = 4 << 20

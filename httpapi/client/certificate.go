@@ -8,6 +8,8 @@ import (
 	"time"
 )
 
+// This file explains the errors that a node's certificate can cause.
+
 // isOutsideValidity reports whether a TLS handshake failed because of a certificate's dates.
 func isOutsideValidity(err error) bool {
 	invalid, ok := errors.AsType[x509.CertificateInvalidError](err)

@@ -11,6 +11,9 @@ import (
 	"time"
 )
 
+// This file creates, renews and releases a key with a TTL. Leases, locks and registrations build on it: see
+// lease.go, lock.go, queue.go and register.go.
+
 const (
 	defaultTTL     = 10 * time.Second
 	releaseTimeout = 5 * time.Second

@@ -15,6 +15,8 @@ import (
 	"time"
 )
 
+// This file opens connections to the nodes, and keeps the idle connections for later attempts.
+
 const (
 	// dialTimeout bounds the TCP handshake, and then the TLS handshake.
 	dialTimeout = 3 * time.Second

@@ -7,6 +7,8 @@ import (
 	"time"
 )
 
+// This file decides what a call says about its outcome when its context ends or the client is closed.
+
 // errTimeUp ends the contexts with which the client limits its own requests. It does not match
 // context.DeadlineExceeded, which would blame the caller's context.
 var errTimeUp = errors.New("timed out")

@@ -10,6 +10,8 @@ import (
 	"time"
 )
 
+// This file decides which IP address gets a new connection, if a name has several.
+
 // fallbackDelay is how long the dialer waits before it also tries the next IP address, as in net.Dialer.
 const fallbackDelay = 300 * time.Millisecond
 

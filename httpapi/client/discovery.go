@@ -8,6 +8,9 @@ import (
 	"time"
 )
 
+// This file asks the nodes for the members of the cluster, so that attempts can also go to nodes that are not
+// configured.
+
 const (
 	discoveryPeriod  = 10 * time.Second
 	discoveryTimeout = 3 * time.Second

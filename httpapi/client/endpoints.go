@@ -5,6 +5,8 @@ import (
 	"sync"
 )
 
+// This file decides which node gets an attempt.
+
 // endpoints are the addresses to try. Configured addresses are never dropped, because the addresses that members
 // advertise may be unreachable from behind a proxy or from outside a container network.
 type endpoints struct {

@@ -12,6 +12,8 @@ import (
 	"time"
 )
 
+// This file reads one key.
+
 const (
 	// getPath takes the key in the query, because proxies may alter paths.
 	getPath = "/get?key="

@@ -11,6 +11,9 @@ import (
 	"time"
 )
 
+// This file gives a write its idempotency key and its position, so that a retry is not applied twice. It also
+// tracks the attempts that may take effect, on which the outcome of a failed write depends.
+
 const (
 	positionHeader       = "Dbdb-Position"
 	idempotencyKeyHeader = "Idempotency-Key"

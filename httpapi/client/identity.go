@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 )
 
+// This file keeps the client in the cluster that it belongs to.
+//
 // An address does not identify a cluster: through a tunnel, localhost:8222 may be another cluster, in which every lock
 // is free. So each attempt names the cluster that it expects, and a node of another cluster rejects the attempt. But
 // nodes of older releases skip that check, and even a rejected attempt reveals the token. So if the address was

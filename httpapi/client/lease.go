@@ -7,6 +7,8 @@ import (
 	"time"
 )
 
+// This file renews the claim (see claim.go) of a held lock, and ends the lease before the key can expire.
+
 // A lease's context ends with one of these causes, unless its parent, Release or Close ends it. The error of a call
 // that uses the context matches the cause too.
 var (

@@ -7,6 +7,8 @@ import (
 	"time"
 )
 
+// This file parses the lines of a scan or a watch.
+
 // line is a line of a scan or watch: an entry, a deletion, a reset or a progress marker.
 type line struct {
 	Key, Value     string

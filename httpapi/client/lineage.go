@@ -8,6 +8,8 @@ import (
 	"sync"
 )
 
+// This file keeps the client from returning to a cluster that a recovery has replaced.
+//
 // A majority that was given up as lost may start again with its data, and serve beside the recovered cluster. It then
 // has most endpoints, but its values and fencing tokens are older. Two facts identify such a cluster. It shares a
 // member ID with the recovered cluster, because a survivor keeps its ID. And its log index is lower, because a

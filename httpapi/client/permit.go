@@ -8,6 +8,8 @@ import (
 	"time"
 )
 
+// This file makes a call wait for a permit, which enforces the limit on calls in flight (see limiter.go).
+
 // maxSpareBody is the largest request that may take a spare permit. A few larger requests can fill a link.
 const maxSpareBody = 16 << 10
 

@@ -8,6 +8,8 @@ import (
 	"time"
 )
 
+// This file decides when the client moves to another cluster.
+//
 // The client follows its configured endpoints when a recovery or a restore changes their cluster ID. But one response
 // proves little: another cluster may have taken over an address, or a former member may be back. So the client probes
 // all configured endpoints before it switches clusters.

@@ -10,6 +10,8 @@ import (
 	"time"
 )
 
+// This file waits for a lock, so that lock.go can create its claim.
+//
 // The leader keeps a queue for each lock. It gives one waiter at a time its turn to create the lock's key, so each
 // holder costs only two log entries: one to take the lock, and one to release it. A long wait does not shorten the
 // lease, which starts when the key is created.

@@ -9,6 +9,8 @@ import (
 	"unicode/utf8"
 )
 
+// This file reads a range of keys, either at once or in pages.
+
 const (
 	maxKeyBytes   = 1 << 10
 	maxValueBytes = 1 << 20

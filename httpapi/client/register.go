@@ -7,6 +7,8 @@ import (
 	"time"
 )
 
+// This file keeps a claim (see claim.go) in the store for as long as an instance runs.
+
 // RegisterOptions configures a registration. All fields are optional.
 type RegisterOptions struct {
 	// TTL is how long the key outlives an instance that dies, in whole seconds. The default is 10 s.

@@ -9,6 +9,8 @@ import (
 	"unicode"
 )
 
+// This file supplies the token, and rereads a token file so that tokens can be rotated.
+
 // tokenSource holds a fixed token, or the first token of a file. It rereads the file at most once a second.
 type tokenSource struct {
 	path string

@@ -10,6 +10,8 @@ import (
 	"time"
 )
 
+// This file runs a read-modify-write as a transaction, and runs it again after a conflict.
+
 // Tx collects the reads and writes of one run of an Update function. It is not safe for concurrent use.
 type Tx struct {
 	client *Client

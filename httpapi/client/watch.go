@@ -10,6 +10,8 @@ import (
 	"time"
 )
 
+// This file follows the changes to a range of keys, and resumes on another node after a failure.
+
 const (
 	// watchSilence is how long a watch waits for a node's keep-alive, which is due every 4 s.
 	// Older nodes send one every 5 s.

@@ -9,6 +9,8 @@ import (
 	"unicode/utf8"
 )
 
+// This file writes keys. Every write is a transaction of one or more operations.
+
 // Op is one operation of a transaction.
 type Op struct {
 	kind, key, value string

@@ -1,7 +1,7 @@
 package node
 
-// This file lets the watches at a follower see a write sooner. That is not in the paper, and does
-// not affect safety.
+// This file decides when a leader announces a commit, so that the watches at a follower see a write
+// sooner. That is not in the paper, and does not affect safety.
 
 // idleEntriesPerTick is the highest rate of new entries at which a leader counts as idle.
 const idleEntriesPerTick = 6

@@ -16,7 +16,7 @@ import (
 	"dbdb/raft/replica"
 )
 
-// This file assembles a node, starts it and stops it.
+// This file holds a node's settings. It assembles a node, starts it and stops it.
 
 // Config holds the parts and the settings of a node. A duration or size of zero means the default.
 type Config struct {

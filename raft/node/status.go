@@ -9,7 +9,7 @@ import (
 )
 
 // This file publishes a copy of the server's state after each batch, so that other goroutines can
-// read the state without involving the loop.
+// read the state without involving the loop. An operator sees this copy.
 
 // Status describes a node at one moment.
 type Status struct {
