@@ -1,25 +1,35 @@
-// Package httpapi serves the HTTP API of one node. Create a [Server] with [New], and then call
-// [Server.Serve] or use the Server as an http.Handler. README.md teaches the API, and openapi.yaml is its
-// reference. To call the API from Go, use package dbdb/httpapi/client instead.
+// Package httpapi serves the HTTP API of one node. To call the API from Go, use package
+// [dbdb/httpapi/client] instead.
+//
+//	server := httpapi.New(httpapi.Options{Backend: backend, Store: store, Logger: slog.Default()})
+//	listener, err := net.Listen("tcp", "127.0.0.1:0")
+//	if err != nil {
+//		log.Fatal(err)
+//	}
+//	go server.Serve(listener)
+//	defer server.Shutdown(context.Background())
+//
+// The backend is a [cluster.Backend], which gives the [Server] its Raft node and its network, and the store
+// is that node's state machine. Instead of calling [Server.Serve], you can use the Server as an http.Handler.
+// README.md teaches the API, and openapi.yaml is its reference.
 //
 // Any node accepts any request. A handler parses the request, calls package cluster, and writes the
 // response. Package cluster does everything that involves Raft or other nodes, such as forwarding a
 // write to the leader. Handlers read keys directly from this node's kvstore.Store.
 //
+// # Reading order
+//
+// These files follow a write and a read:
+//
+//   - route.go: how a request reaches its handler.
+//   - kv.go: the handlers of /v1/kv/{key}.
+//   - apply.go: the path of every write.
+//   - get.go: the path of every read of one key.
+//
 // # Where things belong
 //
 // This package holds the routes and their handlers. A new endpoint needs a route in route.go, an access
-// rule in auth.go, and a description in openapi.yaml. To follow a write and a read, read
-// route.go, kv.go, apply.go and get.go, in that order. The other files are:
-//
-//   - Handlers: list.go (scans and watches), queue.go (lock queues), cluster.go (status and membership),
-//     health.go and metrics.go.
-//   - Options of a request: condition.go (ETags), idempotency.go (safe retries) and redirect.go.
-//   - Admission: auth.go (tokens), host.go (requests from other websites), identity.go (requests for
-//     another cluster), writebudget.go (large writes in flight) and reports.go (reports in flight).
-//   - Shared by the handlers: request.go (queries and bodies), reply.go (responses and errors), and the
-//     logging in debuglog.go and denials.go.
-//   - Setup: server.go (options, starting and stopping) and compat.go (names from earlier releases).
+// rule in auth.go, and a description in openapi.yaml.
 //
 // These packages own their state, and do not know the Server:
 //

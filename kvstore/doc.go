@@ -1,8 +1,24 @@
 // Package kvstore is the state machine behind the replicated log: an ordered map from keys to
 // values. All data is in memory.
 //
+//	store := kvstore.New()
+//	n := startNode(store) // The store is the node's state machine.
+//	defer n.Close()
+//
+//	set := kvstore.Operation{Op: kvstore.Set, Key: []byte("x"), Value: []byte("23")}
+//	cmd, err := kvstore.Encode(kvstore.Command{Operations: []kvstore.Operation{set}})
+//	check(err)
+//	applied, err := n.Apply(ctx, cmd)
+//	check(err)
+//	result, err := kvstore.DecodeResult(applied.Index, applied.Value)
+//	check(err)
+//	fmt.Println(result.Outcome == kvstore.Done)
+//
+//	check(n.Read(ctx))
+//	value, _, found := store.Get("x")
+//
 // The dbdb server calls this package. A program that only wants to use a dbdb cluster needs package
-// [dbdb/httpapi/client] instead.
+// [dbdb/httpapi/client] instead. The code above takes these steps:
 //
 //  1. Create a [Store] with [New], and open a node (see package [dbdb/raft/node]) with the Store as its
 //     state machine. Only the node calls [Store.Apply].
@@ -49,20 +65,4 @@
 //   - sessions.go: how the store recognizes a node's retry.
 //   - idempotency.go: how the store recognizes a client's retry.
 //   - result.go: the result of a command.
-//
-// These files add watches, TTLs and locks:
-//
-//   - changes.go: the change buffer, which watches read.
-//   - expiry.go: how the leader deletes keys whose TTL has elapsed.
-//   - queue.go: the queues in which clients wait for a lock.
-//
-// The other files are:
-//
-//   - encoding.go: the bytes of a command.
-//   - snapshot.go and restore.go: writing and reading a snapshot.
-//   - list.go: prefix scans.
-//   - hold.go: the limit on the memory that slow readers keep alive.
-//   - size.go: the size estimates for the storage quota.
-//   - timers.go: the heap of TTL timers.
-//   - tree.go: the copy-on-write B-tree.
 package kvstore

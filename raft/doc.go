@@ -1,12 +1,35 @@
 // Package raft is the Raft consensus algorithm. It has no goroutines, clock, files, sockets or
-// randomness of its own.
+// randomness of its own, so after each input its caller runs this loop:
+//
+//	for {
+//		effects := core.Effects()
+//		sendRequests(effects.Send) // A leader may send entries before it has saved them.
+//
+//		mustSave := effects.Save.Seq != 0
+//		if mustSave {
+//			*disk = disk.After(effects.Save)
+//			fmt.Printf("save term %d and a log of length %d\n", disk.Term, len(disk.Entries))
+//			core.Saved(effects.Save)
+//		}
+//
+//		sendRequests(effects.SendAfter) // A candidate asks for votes only after it has saved its own vote.
+//		applyCommands(effects.Apply)
+//
+//		// Saved is an input too, so it needs another round. For example, it may complete a majority.
+//		if !mustSave && !core.MoreToApply() {
+//			return
+//		}
+//	}
+//
+// The loop comes from example_test.go, where a variable stands in for the disk. When the loop ends, every
+// change is on the disk, so the caller may reply to the request that caused the change.
+//
+// In a real server, package [dbdb/raft/replica] does this work. It creates one [Raft] for each server,
+// with [New]. It then passes in each tick, message and command, as with [Raft.Tick] and [Raft.Propose].
+// After these calls, [Raft.Effects] returns what to send, save and apply.
 //
 // An application should start with package [dbdb/raft/node], which runs a server. From this package, it
 // needs little more than [Config], [Member], [Bootstrap] and errors such as [ErrNotLeader].
-//
-// Package [dbdb/raft/replica] calls the rest. It creates one [Raft] for each server, with [New]. It
-// then passes in each tick, message and command, as with [Raft.Tick] and [Raft.Propose]. After these
-// calls, [Raft.Effects] returns what to send, save and apply.
 //
 // # Reading order
 //
@@ -21,25 +44,9 @@
 //   - election.go: the election timer and the RequestVote RPC.
 //   - leader.go, follower.go: the two sides of the AppendEntries RPC.
 //
-// Their types are in types.go, messages.go, log.go and configuration.go. A tick, or a request from another
-// server, reaches the six files through inputs.go, where dbdb's additions meet Figure 2. The other files add
-// one thing each:
-//
-//   - progress.go, flow.go: pipelining and flow control (thesis §10.2.2).
-//   - persistent.go, save.go: what is saved, and which state is durable (thesis §10.2.1).
-//   - snapshot.go, snapshot_leader.go, snapshot_follower.go: log compaction (§7).
-//   - read.go: linearizable reads (§8, thesis §6.4).
-//   - membership.go, learner.go, removal_leader.go, removal_notice.go: membership changes (thesis chapter 4).
-//   - prevote.go, checkquorum.go, stall.go: when a leader stays or steps down (thesis §9.6, §6.2).
-//   - slowelection.go: elections that outlast the election timeout.
-//   - leaderdown.go: an early election when the leader's process has ended.
-//   - leaderpaused.go: a late election when the leader may only be paused.
-//   - transfer.go: leadership transfer (thesis §3.10).
-//   - lostentries.go: detecting a start from an old copy of the data.
-//   - version.go, compat.go: rolling upgrades, and released names.
-//   - settings.go, errors.go, ticks.go, encoding.go: settings, errors, timers and the format of entries.
-//   - validate.go, invariants.go: checks of messages, and of the server's own state.
-//   - status.go, trace.go, explore.go: what operators, transcripts and the model checker see.
+// A tick, or a request from another server, reaches the six files through inputs.go, where dbdb's
+// additions meet Figure 2. The other files hold the types, or add one thing each, such as snapshots or
+// membership changes. Each file's opening comment says what the file is for.
 //
 // # Notation
 //

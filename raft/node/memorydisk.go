@@ -15,7 +15,7 @@ import (
 // This file holds an in-memory disk for tests and examples.
 
 // MemoryDisk implements Log and Snapshots in memory. Package wal implements them with files, which
-// survive the process.
+// survive the process. The zero value is an empty disk.
 type MemoryDisk struct {
 	mu  sync.Mutex
 	log raft.Restored

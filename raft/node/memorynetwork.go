@@ -12,6 +12,7 @@ import (
 // This file holds an in-memory network for tests and examples.
 
 // Network connects nodes within one process. Package rpc connects nodes over TCP.
+// The zero value is ready to use.
 type Network struct {
 	mu    sync.Mutex
 	nodes map[raft.NodeID]*Node

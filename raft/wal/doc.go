@@ -1,7 +1,21 @@
 // Package wal stores a server's persistent state in files. A write-ahead log (WAL) holds the state
 // of Figure 2: currentTerm, votedFor and log[]. Snapshot files hold the snapshots of §7.
 //
-// An application uses this package as the disk of a node (see package [dbdb/raft/node]):
+//	dir, err := wal.Open(wal.OS{}, path, wal.Options{Node: string(self.ID)})
+//	if err != nil {
+//		return err
+//	}
+//	defer dir.Close()
+//	if dir.Identity().Cluster != "" {
+//		return errors.New("the directory already belongs to a cluster")
+//	}
+//	if err := dir.Log().Save(raft.Bootstrap(members...)); err != nil {
+//		return err
+//	}
+//	return dir.SetCluster(clusterID, false)
+//
+// Those lines create the data directory of a founder. An application then uses the directory as the disk
+// of a node (see package [dbdb/raft/node]), as the code in package [dbdb/rpc] shows. The steps are:
 //
 //  1. Call [Open] to open a data directory, or to create an empty one. Pass [OS] as the file system.
 //  2. Once, when you create the cluster, pass [raft.Bootstrap] to [Log.Save] on each founder, and then
@@ -61,16 +75,13 @@
 //
 // # Reading order
 //
-// To learn how Figure 2's state becomes durable, read this comment and log.go. The other files can
-// wait until you need them, and are best read in this order:
+// To learn how Figure 2's state becomes durable, read this comment and log.go. These files follow a Save
+// to the disk, and back after a restart:
 //
-//  1. Opening a data directory: dir.go, identity.go and forming.go.
-//  2. The WAL's format: segment.go, header.go, frame.go and record.go.
-//  3. The rules that every Save must obey: state.go.
-//  4. Recovery: recover.go and scan.go. In inspect.go, the same code reads a directory that is in use.
-//  5. Snapshots: install.go, snapshots.go and snapshotdir.go. Their format is in snapshotfile.go
-//     and snapshotreader.go.
-//  6. Support: errors.go, progress.go, fs.go, files.go, os.go, os_linux.go and os_other.go.
+//   - log.go: the write path.
+//   - record.go, frame.go and segment.go: the WAL's format.
+//   - dir.go: opening a data directory.
+//   - recover.go and scan.go: recovery.
 //
 // # Torn writes and corruption
 //
