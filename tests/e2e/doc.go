@@ -15,4 +15,7 @@
 //
 // The binary's timeouts run on the real clock, so most of these tests can fail on a starved machine. With -short,
 // only the tests that tolerate a slow machine run: see needsFastMachine.
+//
+// The folder openapi checks the OpenAPI description. The folder operations has a checklist for a new operation of the
+// store.
 package e2e

@@ -17,6 +17,19 @@
 //   - The seeded runtime is the patched Go runtime of package simruntime, with which a seed repeats exactly.
 //   - A finding is the gravest violation of one run. Package dbdb/tests/verdict orders the kinds of finding.
 //
+// # Checking a refactoring
+//
+// A seed prints a hash of every byte that the network delivered, and of when it arrived. Save some hashes before your
+// change:
+//
+//	go run ./tests/partition/simruntime bin/partition.test
+//	for seed in $(seq 20); do
+//		bin/partition.test -test.run 'TestSeed$' -seed $seed | grep ^History
+//	done >bin/before.txt
+//
+// Afterwards, repeat both commands with another file name, and compare the files. Equal hashes are evidence that
+// nothing has changed on the paths that these seeds run.
+//
 // # Packages
 //
 // Each package imports only packages below it:

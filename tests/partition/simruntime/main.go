@@ -19,6 +19,11 @@
 // builds the suite without the overlay. A second argument names a further overlay, such as a mutant's. With that
 // argument, the command fails rather than build without the seeded runtime.
 //
+// If the installed Go is too old, the go command downloads a newer toolchain. In that case, run this before you start
+// Delve with the overlay:
+//
+//	export GOROOT="$PWD/bin/simruntime/_goroot"; PATH="$GOROOT/bin:$PATH"
+//
 // The other files are:
 //
 //   - edits.go: the changes to Go's runtime and library.
