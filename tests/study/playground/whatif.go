@@ -29,7 +29,8 @@ import (
 // an empty line comes the script of the film, with a text for each step that is not quiet. An unsafe film plays on
 // until a client gets a wrong result. At the first step that ends differently on the shipped code, comments that
 // begin with ">" say what that code does instead. If the answer is "stuck or slower", each later text has such a
-// comment too. TestWhatIfAnswers checks all this. The change's search words are in page/questions.txt.
+// comment too. TestWhatIfAnswers checks all this. A new change needs search words in page/questions.txt, and so
+// does a new scenario.
 
 // changePrefix begins the name of a change's core, and the path of its film.
 const changePrefix = "what-if/"
