@@ -20,17 +20,22 @@ import (
 const clientPage = "../../httpapi/client/README.md"
 
 // The commands of the client's page make a program of another module, with the packages of a git repository.
-// Then it counts on three servers, also when one of them is killed.
+// Then it counts on the three servers of the counter's page, also when one of them is killed.
 func TestHistoricPackagesWorkInOtherModules(t *testing.T) {
 	main := readFile(t, "../study/counter/main.go")
 	module := newOutsideModule(t)
 	module.build(map[string]string{"main.go": main})
 	app := module.dir
+	terminals := shellExamples(t, "../study/counter/README.md", "Run three servers").with("./counter ")
+	require.Len(t, terminals, 3)
 	ports := freePorts(6)
-	args := []string{"", fmt.Sprintf("%d/%d", ports[0], ports[3]), fmt.Sprintf("%d/%d", ports[1], ports[4]), fmt.Sprintf("%d/%d", ports[2], ports[5])}
+	portsOfPage := map[string]int{
+		"2221": ports[0], "2222": ports[1], "2223": ports[2],
+		"8221": ports[3], "8222": ports[4], "8223": ports[5],
+	}
 	var servers [3]*exec.Cmd
 	start := func(k int) {
-		args[0] = fmt.Sprint(k + 1)
+		args := strings.Fields(withPorts(terminals[k].line, portsOfPage))[1:]
 		servers[k] = exec.Command(filepath.Join(app, "counter"), args...)
 		servers[k].Dir = app
 		require.NoError(t, servers[k].Start())
