@@ -2,6 +2,7 @@ package main
 
 // A crash or a failed build can be the machine's fault. So the grader tries the same with a control, which is the
 // shipped solution in a handout of its own. The student's failure counts only if the control succeeds.
+// The control runs at most once without -race, and once with it.
 
 import (
 	"context"
