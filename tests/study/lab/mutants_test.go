@@ -2,6 +2,7 @@ package lab
 
 import (
 	"flag"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -63,7 +64,27 @@ func TestLabNamesTheMistakesOfBeginners(t *testing.T) {
 			assert.Error(t, err)
 			assert.Contains(t, output, "fails in the step")
 			assert.Contains(t, output, m.Seen)
+			if m.Name == mutantOfThePage {
+				assertPageShowsExcerptOf(t, output)
+			}
 		})
+	}
+}
+
+// mutantOfThePage causes the failure that README.md shows.
+const mutantOfThePage = "1-term-of-a-request-not-adopted"
+
+// assertPageShowsExcerptOf checks each line of the failure in README.md. A line with only "…" stands for omitted lines.
+func assertPageShowsExcerptOf(t *testing.T, output string) {
+	page, err := os.ReadFile(filepath.Join(root, "tests/study/lab/README.md"))
+	require.NoError(t, err)
+	_, rest, found := strings.Cut(string(page), "```text\n")
+	require.True(t, found, "README.md shows no failure")
+	excerpt, _, _ := strings.Cut(rest, "```")
+	for line := range strings.SplitSeq(excerpt, "\n") {
+		if line != "…" {
+			assert.Contains(t, output, line, "update the failure in README.md")
+		}
 	}
 }
 
