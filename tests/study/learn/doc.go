@@ -55,7 +55,11 @@
 //
 // # Data and tests
 //
-// The folder chapters has the pages and the stubs, and testdata/cases has the direct cases. The tests of all the
-// packages are here, because they need the embedded course. They try the judge on the right and wrong solutions in
-// testdata/solutions. With -all, they also run each of those solutions in clusters.
+// To extend the course, edit two folders: chapters has the pages and the stubs, and testdata/cases has the direct cases.
+//
+// The tests of all the packages are here, because they need the embedded course. They try the judge on the right and
+// wrong solutions in testdata/solutions, which a language model wrote. This command also runs each of those solutions
+// in clusters:
+//
+//	go test ./tests/study/learn -all
 package main

@@ -72,6 +72,13 @@ func testClusters(t *testing.T, j *judge.Judge, variants []variant) {
 		assert.Regexp(t, want, oneLine(verdict))
 		assert.NotContains(t, verdict, testkit.Phrase("tests/study/learn/display/finding.go", "looks ahead"))
 	})
+	t.Run("the course's page shows a real counterexample", func(t *testing.T) {
+		v := findVariant(t, variants, "observeTerm wrong term-rises-by-one")
+		verdict := v.verdict(mustFind(t, j, v.job(judge.QuickSchedules)))
+		_, rest, _ := strings.Cut(read(t, "tests/study/learn/README.md"), "✗ observeTerm\n")
+		shown, _, _ := strings.Cut(rest, "```")
+		assert.Equal(t, verdict, shown, "update the counterexample in README.md")
+	})
 	t.Run("a cluster that is stuck names its problem", func(t *testing.T) {
 		finding := mustFind(t, j, findVariant(t, variants, "countVote wrong empty").job(2))
 		verdict := display.Finding(finding, raftCourse, 1)
