@@ -1,0 +1,103 @@
+package tidy
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// This file checks the excerpts in the pages under tests. Most of them come from runs that are too slow or too random
+// to repeat in a test. So a test checks only their fixed phrases, which are the parts that no run changes.
+
+// phrasesByFile lists fixed phrases under the path of the Go file that prints them.
+type phrasesByFile map[string][]string
+
+// excerpts has the fixed phrases of each page.
+var excerpts = map[string]phrasesByFile{
+	"tests/README.md": {
+		"tests/partition/partition_test.go":   {"Injecting faults from -seed"},
+		"tests/partition/campaign.go":         {"virtual hours,", "per CPU minute"},
+		"tests/partition/explain.go":          {"Shrinking it for up to", "Its faults, workloads and settings have shrunk from"},
+		"tests/partition/history/describe.go": {"Faults until then:"},
+		"tests/partition/history/race.go":     {"Perhaps a race at"},
+		"tests/partition/history/verdicts.go": {"seeds of whole nodes"},
+		"tests/partition/report/report.go":    {"In virtual time,", "of whole nodes exercised", "On real processes, nothing ran."},
+		"tests/partition/report/summary.go":   {" is violated (", "Rerun: "},
+		"tests/partition/workload/queue.go":   {"a waiter got its turn before an earlier one", "waiter polls →"},
+		"tests/verdict/kind.go":               {"wrong result", "Safety is violated, or the code has crashed."},
+		"tests/verdict/text.go":               {"Verdict: passed."},
+	},
+	"tests/partition/judge/README.md": {
+		"tests/partition/judge/check.go":    {"no order of these operations explains the reads of"},
+		"tests/partition/judge/evidence.go": {"Fault at the time of"},
+		"tests/partition/judge/faults.go":   {"that fault ends"},
+		"tests/partition/judge/requests.go": {"client of "},
+		"tests/partition/report/summary.go": {" is violated ("},
+		"tests/verdict/kind.go":             {"wrong result", "Safety is violated, or the code has crashed."},
+	},
+	"tests/study/counter/README.md": {
+		"tests/study/counter/main.go": {"ask the leader: "},
+	},
+	"tests/study/lab/README.md": {
+		"tests/study/lab/messages.go": {
+			"Adopt newer terms (Figure 2, All Servers)",
+			"but has saved only term",
+			"Does it adopt a newer term, and then call r.persist?",
+		},
+		"tests/study/lab/report.go": {"The last events of", "Broken rule: ", "For a picture, open", "To repeat it: "},
+	},
+	"tests/study/lab/grade/README.md": {
+		"tests/study/lab/commits.go": {
+			"Count replicas only for entries of the current term (§5.4.2, Figure 8)",
+			"Is the check of the term missing, or is a matchIndex too high?",
+		},
+		"tests/study/lab/grade/plan.go":    {"Full marks are", "The seeds are"},
+		"tests/study/lab/grade/results.go": {"max_score"},
+		"tests/study/lab/grade/rubric.go":  {": steps", ": random runs", "steps pass.", "seeds pass in a row.", "Broken rule: "},
+	},
+}
+
+func TestExcerptsQuoteExistingMessages(t *testing.T) {
+	enterRoot(t)
+	for page, files := range excerpts {
+		// A page may wrap a long line of output.
+		text := strings.ReplaceAll(read(t, page), "\n", " ")
+		for file, phrases := range files {
+			for _, phrase := range phrases {
+				assert.True(t, strings.Contains(text, phrase), "%s no longer shows %q: update excerpts_test.go", page, phrase)
+				assert.True(t, hasMessage(t, file, phrase), "%s shows %q, but no string in %s has that phrase", page, phrase, file)
+			}
+		}
+	}
+}
+
+func TestCountersPageShowsItsStateMachine(t *testing.T) {
+	enterRoot(t)
+	blocks := matches("(?s)```go\n(.*?)```", read(t, "tests/study/counter/README.md"))
+	program := read(t, "tests/study/counter/main.go")
+
+	require.Len(t, blocks, 1)
+	assert.True(t, strings.Contains(program, blocks[0]), "the page's code differs from main.go")
+}
+
+// The playground makes a lesson's title from the name of its file, so 03-one-write.txt is "One write".
+func TestPlaygroundsPageListsTheLessonsInOrder(t *testing.T) {
+	enterRoot(t)
+	var lessons []string
+	for _, path := range glob(t, "tests/scripts/00-lessons/[^.]*.txt") {
+		_, name, _ := strings.Cut(filepath.Base(path), "-")
+		lessons = append(lessons, strings.TrimSuffix(name, ".txt"))
+	}
+	_, table, _ := strings.Cut(read(t, "tests/study/README.md"), "| Lesson | Subject |\n|---|---|\n")
+	table, _, _ = strings.Cut(table, "\n\n")
+	var listed []string
+	for row := range strings.Lines(table) {
+		title := strings.TrimSpace(strings.Split(row, "|")[1])
+		listed = append(listed, strings.ReplaceAll(strings.ToLower(title), " ", "-"))
+	}
+
+	assert.Equal(t, lessons, listed, "update the lessons in tests/study/README.md")
+}
