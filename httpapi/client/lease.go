@@ -42,7 +42,8 @@ type Lease struct {
 	isExpired  bool // the context has ended for lack of a renewal, so a late renewal no longer counts
 }
 
-// Context returns a context that ends before the lock can expire, and so before another client can hold it.
+// Context returns a context that ends before the lock can expire, and so before another client can hold it,
+// unless someone deletes or overwrites the key.
 //
 // After 90% of the TTL without a renewal, the context ends with the cause [ErrLeaseExpired]. If the nodes rejected
 // the last renewal, the cause also wraps that rejection. If the key is deleted or overwritten, or the client moves
@@ -56,7 +57,9 @@ func (l *Lease) Context() context.Context { return l.ctx }
 func (l *Lease) Token() uint64 { return l.claim.index }
 
 // Check returns an operation that makes a transaction fail unless the lock is still held, in the cluster that
-// granted it. In [Client.Update], read the lock's key instead, and compare its Index with [Lease.Token].
+// granted it. It thus fences the transaction's writes. The transaction fails with [ErrConditionFailed] for the lock's
+// key, and a retry cannot succeed. In [Client.Update], read the lock's key instead, and compare its Index with
+// [Lease.Token].
 func (l *Lease) Check() Op {
 	check := Check(l.claim.key, l.claim.index)
 	check.binding = boundTo(l.claim.cluster)

@@ -45,7 +45,8 @@ func (c *Client) Update(ctx context.Context, fn func(*Tx) error) error {
 	}
 }
 
-// Get is like Client.Get. It sees the transaction's own writes, which have no index yet.
+// Get is like Client.Get. It sees the transaction's own writes, which have no index yet. A missing key
+// counts as read too: if another client creates that key, the transaction's function runs again.
 func (tx *Tx) Get(key string) (Entry, error) {
 	if o, written := tx.writes[key]; written {
 		if o.kind == "del" {

@@ -12,12 +12,12 @@ import (
 )
 
 // applyAtLeader offers a command to the nodes in turn, until it reaches the leader or ctx ends. It retries only
-// after ErrNotLeader. After ErrOutcomeUnknown, a retry could apply the command twice.
+// after errors that had no effect. After ErrOutcomeUnknown, a retry could apply the command twice.
 func applyAtLeader(ctx context.Context, nodes []*node.Node, cmd []byte) ([]byte, error) {
 	for ctx.Err() == nil {
 		for _, n := range nodes {
 			result, err := n.Apply(ctx, cmd)
-			if !errors.Is(err, raft.ErrNotLeader) {
+			if !errors.Is(err, raft.ErrNotLeader) && !errors.Is(err, raft.ErrStopped) {
 				return result.Value, err
 			}
 		}

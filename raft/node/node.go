@@ -194,7 +194,8 @@ func (n *Node) fail(err error) {
 func (n *Node) Done() <-chan struct{} { return n.stopped }
 
 // Close stops the node, fails all pending client requests, and waits for the node's goroutines to
-// exit. If the node had already stopped by itself, Close returns the error that stopped it.
+// exit. If the node had already stopped by itself, Close returns the error that stopped it. Later
+// requests fail with [raft.ErrStopped].
 func (n *Node) Close() error {
 	n.stopOnce.Do(func() { close(n.stop) })
 	<-n.stopped

@@ -23,6 +23,7 @@
 //     later, only call SetCluster.
 //  3. At every start, refuse to run unless [Dir.Identity] has a cluster, because a lost directory looks
 //     like a new one. Then give [Dir.Log], [Dir.Snapshots] and the result of [Log.Restored] to the node.
+//     Restored may be called only once, so reopen the directory to restart a node.
 //  4. Call [Dir.Close] after the node has stopped.
 //
 // # How the WAL works

@@ -44,7 +44,8 @@ type Identity struct {
 	Founding bool `json:"founding"`
 }
 
-// NodeID returns the server's ID in the Raft protocol, which combines Node and Instance.
+// NodeID returns the server's ID in the Raft protocol, which combines Node and Instance. Use it as
+// raft.Config.ID only if the cluster's configuration lists the server under this ID.
 func (i Identity) NodeID() raft.NodeID { return raft.NewNodeID(i.Node, i.Instance) }
 
 // identityFile is the content of identity.json.
