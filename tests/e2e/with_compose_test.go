@@ -12,6 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// This file follows the manual's commands for Compose. Its name sorts last, because go test tends to resume parallel
+// tests in reverse order, and the longest test should begin first.
+
 // script prepares commands of the manual to run on this composition.
 func (c *composition) script(text string) *exec.Cmd {
 	own := strings.NewReplacer("docker-compose ", strings.Join(c.command, " ")+" ", "--rm dbdb ", "--rm dbdb:"+c.project+" ")
