@@ -4,11 +4,18 @@ import (
 	"context"
 	"fmt"
 	"log"
+	"testing"
 
 	"dbdb/kvstore"
 	"dbdb/raft"
 	"dbdb/raft/node"
+	"dbdb/tests/testkit"
 )
+
+func TestMain(m *testing.M) {
+	testkit.SkipExamplesIfShort()
+	m.Run()
+}
 
 func check(err error) {
 	if err != nil {

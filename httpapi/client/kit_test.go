@@ -2,7 +2,6 @@ package client_test
 
 import (
 	"bytes"
-	"flag"
 	"io"
 	"log"
 	"net/http"
@@ -25,12 +24,10 @@ import (
 
 // This file has the helpers that the tests share: nodes and clients in virtual time, and proxies that inject faults.
 
-// TestMain starts a node for the examples. They run in real time, with real leases, so -short skips them.
+// TestMain starts a node for the examples.
 func TestMain(m *testing.M) {
 	testkit.ClearSettings()
-	flag.Parse()
-	if testing.Short() && flag.Lookup("test.skip").Value.String() == "" {
-		_ = flag.Set("test.skip", "^Example") // the testing package defines this flag
+	if testkit.SkipExamplesIfShort() {
 		m.Run()
 		return
 	}

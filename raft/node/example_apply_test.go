@@ -33,7 +33,9 @@ func ExampleNode_Apply() {
 	s := startServer("a", []raft.Member{{ID: "a"}}, &network)
 	defer s.Close()
 
-	value, err := applyAtLeader(context.Background(), []*node.Node{s.Node}, []byte("increment"))
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	value, err := applyAtLeader(ctx, []*node.Node{s.Node}, []byte("increment"))
 	if err != nil {
 		log.Fatal(err)
 	}

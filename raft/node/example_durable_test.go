@@ -8,6 +8,7 @@ import (
 	"log"
 	"net"
 	"os"
+	"time"
 
 	"dbdb/raft"
 	"dbdb/raft/node"
@@ -84,8 +85,10 @@ func Example_durable() {
 		log.Fatal(err)
 	}
 
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
 	increment := func(n *node.Node, state *counter) error {
-		_, err := applyAtLeader(context.Background(), []*node.Node{n}, []byte("increment"))
+		_, err := applyAtLeader(ctx, []*node.Node{n}, []byte("increment"))
 		fmt.Println(state.value.Load())
 		return err
 	}

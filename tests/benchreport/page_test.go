@@ -61,13 +61,12 @@ func TestConclusionsQuoteTheTable(t *testing.T) {
 		"kill -9, equal timeouts", "SIGSTOP, equal timeouts", "500,000 values of 400 bytes",
 	}
 	conclusions, results, _ := strings.Cut(readFile(t, pagePath), "\n## Results\n")
-	figures := regexp.MustCompile(`\d+([,.]\d+)*`).FindAllString(conclusions, -1)
 
 	for _, load := range quotedLoads {
 		row := regexp.MustCompile(`\| ` + regexp.QuoteMeta(load) + ` \| \S+ \| (\S+) \| (\S+) \|`).FindStringSubmatch(results)
 		require.NotNil(t, row, "the table has no row %q", load)
-		ofDbdbAndEtcd := row[1:]
-		require.Subset(t, figures, ofDbdbAndEtcd, "update what the conclusions of %s say about %q", pagePath, load)
+		dbdbThenEtcd := ` ` + regexp.QuoteMeta(row[1]) + ` \D+ ` + regexp.QuoteMeta(row[2]) + `\b`
+		require.Regexp(t, dbdbThenEtcd, conclusions, "update what the conclusions of %s say about %q", pagePath, load)
 	}
 }
 

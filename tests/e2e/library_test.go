@@ -26,7 +26,8 @@ func TestHistoricPackagesWorkInOtherModules(t *testing.T) {
 	module := newOutsideModule(t)
 	module.build(map[string]string{"main.go": main})
 	app := module.dir
-	terminals := shellExamples(t, "../study/counter/README.md", "Run three servers").with("./counter ")
+	page := shellExamples(t, "../study/counter/README.md", "Run three servers")
+	terminals := page.with("./counter ")
 	require.Len(t, terminals, 3)
 	ports := freePorts(6)
 	portsOfPage := map[string]int{
@@ -52,7 +53,8 @@ func TestHistoricPackagesWorkInOtherModules(t *testing.T) {
 		start(k)
 		defer func() { kill(k) }()
 	}
-	added, unknown := 0, 0
+	followCurlsOfTheCounter(t, page.with("curl "), ports[3:])
+	added, unknown := 1, 0
 	for range 6 {
 		leader := 0
 		testkit.Eventually(t, "a leader adds", func() bool {
@@ -74,6 +76,26 @@ func TestHistoricPackagesWorkInOtherModules(t *testing.T) {
 			return err == nil && added <= sum && sum <= added+unknown && a == b && b == c
 		})
 	}
+}
+
+// followCurlsOfTheCounter adds 1 as the counter's page does. The page shows server3 as the leader, so the servers'
+// HTTP ports are rotated until the real leader has the port of server3.
+func followCurlsOfTheCounter(t *testing.T, curls examples, httpPorts []int) {
+	require.Len(t, curls, 3)
+	askFollower, add, read := curls[0], curls[1], curls[2]
+	run := func(c command, leader int) string {
+		ports := map[string]int{"8223": httpPorts[leader], "8221": httpPorts[(leader+1)%3], "8222": httpPorts[(leader+2)%3]}
+		output, _ := exec.Command("bash", "-c", strings.Replace(withPorts(c.line, ports), "curl ", "curl -s ", 1)).Output()
+		return string(output)
+	}
+	leader := 0
+	testkit.Eventually(t, "the leader adds", func() bool {
+		leader = (leader + 1) % 3
+		return run(add, leader) == add.want
+	})
+	awaitShown(t, read, func() string { return run(read, leader) })
+	askFollower.want = strings.Replace(askFollower.want, "server3", fmt.Sprint("server", leader+1), 1)
+	awaitShown(t, askFollower, func() string { return run(askFollower, leader) })
 }
 
 // Another module runs the first program of the client's page, and then all of the client's examples as one program.

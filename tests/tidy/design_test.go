@@ -3,6 +3,7 @@ package tidy
 import (
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -73,7 +74,7 @@ func TestHistoriesQuoteExistingEvents(t *testing.T) {
 
 func TestHistoriesQuoteExistingFailures(t *testing.T) {
 	enterRoot(t)
-	source := readAll(t, "tests/sim/[^.]*.go") + readAll(t, "tests/sim/play/[^.]*.go")
+	sources := sourceFiles(t, "tests/sim")
 	// The fixed phrases stand between the values of the run, and the colons that join a failure's parts.
 	separator := regexp.MustCompile(`"[^"]*"|n?\d+(@\d+)?|: `)
 	failures := matches("(CHECK FAILED: [^`]+)", read(t, "DESIGN.md"))
@@ -82,12 +83,15 @@ func TestHistoriesQuoteExistingFailures(t *testing.T) {
 	for _, failure := range failures {
 		unwrapped := strings.Join(strings.Fields(failure), " ")
 		for _, phrase := range separator.Split(unwrapped, -1) {
-			assert.True(t, strings.Contains(source, phrase), "DESIGN.md quotes %q, which is not in tests/sim", phrase)
+			hasPhrase := func(path string) bool { return strings.Contains(read(t, path), phrase) && hasMessage(t, path, phrase) }
+			assert.True(t, slices.ContainsFunc(sources, hasPhrase), "DESIGN.md quotes %q, which is not in tests/sim", phrase)
 		}
 	}
 }
 
-// The playground makes the title of a lesson or a scenario from the name of its file.
+// fileNameOf returns the words from which the playground makes a title, so "One write" is one-write.
+func fileNameOf(title string) string { return strings.ReplaceAll(strings.ToLower(title), " ", "-") }
+
 func TestDesignNamesExistingLessonsAndScenarios(t *testing.T) {
 	enterRoot(t)
 	design := read(t, "DESIGN.md")
@@ -95,8 +99,7 @@ func TestDesignNamesExistingLessonsAndScenarios(t *testing.T) {
 		titles := matches(kind+` "([^"]+)"`, design)
 		require.NotEmpty(t, titles, kind)
 		for _, title := range titles {
-			name := strings.ReplaceAll(strings.ToLower(title), " ", "-")
-			files, err := filepath.Glob("tests/scripts/" + folder + "/[0-9][0-9]-" + name + ".txt")
+			files, err := filepath.Glob("tests/scripts/" + folder + "/[0-9][0-9]-" + fileNameOf(title) + ".txt")
 			require.NoError(t, err)
 			assert.NotEmpty(t, files, "DESIGN.md names the %s %q, which does not exist", kind, title)
 		}
@@ -149,6 +152,6 @@ func TestStudentsPageQuotesTheFirstElection(t *testing.T) {
 	require.Len(t, excerpts, 1)
 
 	for commandAndOutput := range strings.SplitSeq(excerpts[0], "\n\n") {
-		assert.Contains(t, transcript, "\n"+commandAndOutput+"\n")
+		assert.Contains(t, transcript, "\n"+commandAndOutput+"\n", "update the excerpt in raft/README.md")
 	}
 }

@@ -83,7 +83,6 @@ func TestCountersPageShowsItsStateMachine(t *testing.T) {
 	assert.True(t, strings.Contains(program, blocks[0]), "the page's code differs from main.go")
 }
 
-// The playground makes a lesson's title from the name of its file, so 03-one-write.txt is "One write".
 func TestPlaygroundsPageListsTheLessonsInOrder(t *testing.T) {
 	enterRoot(t)
 	var lessons []string
@@ -96,7 +95,7 @@ func TestPlaygroundsPageListsTheLessonsInOrder(t *testing.T) {
 	var listed []string
 	for row := range strings.Lines(table) {
 		title := strings.TrimSpace(strings.Split(row, "|")[1])
-		listed = append(listed, strings.ReplaceAll(strings.ToLower(title), " ", "-"))
+		listed = append(listed, fileNameOf(title))
 	}
 
 	assert.Equal(t, lessons, listed, "update the lessons in tests/study/README.md")

@@ -53,6 +53,7 @@ func TestRandomRunsFailWrongRafts(t *testing.T) {
 // Here, the line "Seen:" has the words that lead to the cause.
 func TestLabNamesTheMistakesOfBeginners(t *testing.T) {
 	mutants := loadMutants(t, "beginners")
+	hasCheckedThePage := false
 	h := newHandout(t)
 	for _, m := range mutants {
 		t.Run(m.Name, func(t *testing.T) {
@@ -68,7 +69,9 @@ func TestLabNamesTheMistakesOfBeginners(t *testing.T) {
 				assertPageShowsExcerptOf(t, output)
 			}
 		})
+		hasCheckedThePage = hasCheckedThePage || m.Name == mutantOfThePage
 	}
+	assert.True(t, hasCheckedThePage, "no mutant is named %s", mutantOfThePage)
 }
 
 // mutantOfThePage causes the failure that README.md shows.
