@@ -154,7 +154,7 @@ func (c Config) checkRestored() error {
 		return nil
 	}
 	return fmt.Errorf("node: Config.Restored has term %d, but the Log has term %d: "+
-		"call the Log's Restored after the last Save, and pass its result", c.Restored.Term, log.SavedTerm())
+		"call the Log's Restored only once, after the last Save, and pass its result", c.Restored.Term, log.SavedTerm())
 }
 
 // loadSnapshot restores the state machine from the snapshot on disk, if there is one. The replica

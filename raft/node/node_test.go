@@ -42,6 +42,7 @@ func TestOpenRefusesAForgottenRestored(t *testing.T) {
 	})
 
 	require.ErrorContains(t, err, "Config.Restored has term 0, but the Log has term 1")
+	require.ErrorContains(t, err, "call the Log's Restored only once", "a WAL panics at a second call")
 }
 
 func TestMemoryDiskRefusesASecondBootstrap(t *testing.T) {
