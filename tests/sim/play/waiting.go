@@ -136,7 +136,8 @@ func whyFollowersLag(leader sim.ServerState, servers []sim.ServerState, events [
 	if len(unaware) == 0 || !slices.ContainsFunc(events, isCommit) {
 		return ""
 	}
-	const format = "%s: the next message from %s says that entry %d is committed"
+	// The message may not exist yet, and the next message to arrive may have been sent before the commit.
+	const format = "%s: a later message from %s will say that entry %d is committed"
 	return fmt.Sprintf(format, strings.Join(unaware, ", "), leader.Name, leader.Commit)
 }
 

@@ -82,11 +82,11 @@ func TestFilmSaysWhatAServerWaitsFor(t *testing.T) {
 		},
 		{
 			"cluster 3; timeout n1; settle",
-			"n2, n3: the next message from n1 says that entry 2 is committed",
+			"n2, n3: a later message from n1 will say that entry 2 is committed",
 		},
 		{
 			"cluster 3; timeout n1; settle; remove n3 at n1; settle",
-			"n2: the next message from n1 says that entry 3 is committed",
+			"n2: a later message from n1 will say that entry 3 is committed",
 		},
 		{
 			"cluster 3; timeout n1; settle; slow n2; set n1 x=1; deliver n1->n2",
