@@ -167,6 +167,7 @@ func (l serverLog) Write(line []byte) (int, error) {
 			hint = "A call can fail at any time, and the server must carry on."
 		}
 		l.w.mu.Lock()
+		defer l.w.mu.Unlock() // If the report itself panics, the deferred calls need the mutex.
 		l.w.fail(nil, crashRule, "must or log.Fatal ends a server: %s%v%s", line, l.w.ownFrames(callers(allFrames)), hint)
 	}
 	if testing.Verbose() {

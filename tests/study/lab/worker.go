@@ -160,9 +160,11 @@ func RunWorker(ctx context.Context, dir, binary string, job Job) (results []Resu
 	return append(results, crash), nil
 }
 
-// check ends the test after an error that is no fault of the servers.
+// check ends the process after an error that breaks no rule of Raft, such as a full disk. It must not panic, because
+// its caller may hold the world's mutex, for which the deferred calls and the watchdog would then wait forever.
 func check(err error) {
 	if err != nil {
-		panic(fmt.Sprint("the lab cannot continue: ", err))
+		fmt.Fprintln(os.Stderr, "the lab cannot continue:", err)
+		os.Exit(1)
 	}
 }

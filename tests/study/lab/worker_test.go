@@ -1,9 +1,12 @@
 package lab
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 
 	"dbdb/tests/mutants/mutant"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -18,4 +21,24 @@ func TestCoverageIncludesTheWorkers(t *testing.T) {
 
 	require.NoError(t, err, output)
 	assert.Regexp(t, `coverage: [1-9]\d\.\d%`, output)
+}
+
+// Each write to /dev/full fails, as if a student's log had filled the temporary folder.
+func TestWorkerEndsIfItCannotWriteItsResult(t *testing.T) {
+	if _, err := os.Stat("/dev/full"); err != nil {
+		t.Skip(err)
+	}
+	h := newHandout(t)
+	h.solve(t, mini, editOfMini("", "func (r *Raft) startElection() {", "func (r *Raft) startElection() { fillDisk()"))
+	testkit.WriteFile(t, filepath.Join(string(h), "added.go"), `package main
+		import ("log"; "os")
+		func fillDisk() {
+			os.Setenv("`+resultsVariable+`", "/dev/full")
+			log.Fatal("my log is full")
+		}`)
+
+	output, err := h.run("test", "-part=1", "-seeds=1", "-timeout=1m")
+
+	require.Error(t, err)
+	assert.Regexp(t, `Broken rule: .*\n.*the lab cannot continue: .*no space left on device`, output)
 }
