@@ -45,13 +45,18 @@ func TestBareMakeFitsOnOneScreen(t *testing.T) {
 	}
 }
 
-func TestCtrlCIsAnErrorOnlyIfItInterruptsAResult(t *testing.T) {
+// interruptedGo presses Ctrl-C, and then exits with 1, like go run and go test. It pauses, because GNU Make 4.3 loses a
+// child that ends while make begins to handle the signal.
+const interruptedGo = "trap 'sleep 0.5; exit 1' INT; sleep 0.1; kill -INT 0"
+
+func needsCtrlC(t *testing.T) {
 	if signal.Ignored(os.Interrupt) {
 		t.Skip("a background job ignores Ctrl-C")
 	}
-	// Like go run, the stub exits with 1 after Ctrl-C. It pauses, because GNU Make 4.3 loses a child that ends while
-	// make begins to handle the signal.
-	const interruptedGo = "trap 'sleep 0.5; exit 1' INT; sleep 0.1; kill -INT 0"
+}
+
+func TestCtrlCIsAnErrorOnlyIfItInterruptsAResult(t *testing.T) {
+	needsCtrlC(t)
 	for args, isError := range map[string]bool{
 		"playground": false, "learn": false, "learn CHECK=1": true, "learn GRADE=1": true, "learn RESTORE=1": true, "site": true,
 	} {
@@ -125,4 +130,24 @@ func TestOnlyAFailingVerdictNamesTheChangedCode(t *testing.T) {
 	passing := makeInCourse(t, "exit 0", "sim")
 	mustRun(t, passing)
 	assert.NotContains(t, readFile(t, filepath.Join(passing.Dir, "calls")), changes)
+}
+
+func TestCtrlCIsNoFailingVerdict(t *testing.T) {
+	needsCtrlC(t)
+	sim := makeInCourse(t, `[ "$1" = test ] || exit 0; `+interruptedGo, "sim")
+
+	err := sim.Run()
+
+	assert.Error(t, err)
+	assert.NotContains(t, readFile(t, filepath.Join(sim.Dir, "calls")), "-changes")
+}
+
+func TestEachVerdictStopsAtCtrlC(t *testing.T) {
+	makefile := strings.ReplaceAll(readFile(t, "../../Makefile"), "\\\n", "")
+	verdicts := regexp.MustCompile(`.*\$\(OR_NAME_CHANGES\)`).FindAllString(makefile, -1)
+
+	require.NotEmpty(t, verdicts)
+	for _, recipe := range verdicts {
+		assert.Contains(t, recipe, "$(STOP_AT_CTRL_C)")
+	}
 }
