@@ -19,12 +19,14 @@ import (
 
 // This file tests the Makefile's own decisions. A stub stands in for the go command.
 
-// makeWithStub returns a make command for an empty folder, in which go is the given shell script.
+// makeWithStub returns a make command for an empty folder, in which go is the given shell script. The stub answers
+// go env GOFLAGS itself.
 func makeWithStub(t *testing.T, goScript string, args ...string) *exec.Cmd {
 	readSources()
 	dir := t.TempDir()
 	testkit.WriteFile(t, filepath.Join(dir, "Makefile"), readFile(t, "../../Makefile"))
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "go"), []byte("#!/bin/sh\n"+goScript), 0o700))
+	const header = "#!/bin/sh\n" + `if [ "$*" = "env GOFLAGS" ]; then echo "$GOFLAGS"; exit; fi` + "\n"
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "go"), []byte(header+goScript), 0o700))
 	cmd := exec.Command("make", args...)
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"), "MAKEFLAGS=", "MAKELEVEL=", "LC_ALL=C")
@@ -149,5 +151,47 @@ func TestEachVerdictStopsAtCtrlC(t *testing.T) {
 	require.NotEmpty(t, verdicts)
 	for _, recipe := range verdicts {
 		assert.Contains(t, recipe, "$(STOP_AT_CTRL_C)")
+	}
+}
+
+// flagsOfGoCalls runs make in a course. It returns a line for each call of go, with its settings and its arguments.
+func flagsOfGoCalls(t *testing.T, target string, userSettings ...string) []string {
+	cmd := makeInCourse(t, `echo "cgo=$CGO_ENABLED flags=$GOFLAGS go $*" >>flags`, strings.Fields(target)...)
+	cmd.Env = append(cmd.Env, "GOFLAGS=", "CGO_ENABLED=")
+	cmd.Env = append(cmd.Env, userSettings...)
+	_ = cmd.Run() // Some targets go on to run a program, which the stub has not built.
+	calls := strings.TrimSpace(readFile(t, filepath.Join(cmd.Dir, "flags")))
+	return strings.Split(calls, "\n")
+}
+
+func TestNewcomersTargetsShareOneSetOfFlags(t *testing.T) {
+	targets := []string{
+		"run", "test", "playground", "site", "lab", "timeline", "learn", "mutant",
+		"sim", "partition EXACT=0", "partition BIN=store",
+	}
+	for _, target := range targets {
+		for _, call := range flagsOfGoCalls(t, target) {
+			assert.Regexp(t, "^cgo=0 .*-trimpath ", call, "make %s", target)
+		}
+	}
+}
+
+func TestRaceAndTestAllKeepGosDefaultFlags(t *testing.T) {
+	for _, target := range []string{"race", "test-all"} {
+		calls := flagsOfGoCalls(t, target)
+
+		assert.Regexp(t, "^cgo= flags= go test ", calls[len(calls)-1], "make %s", target)
+	}
+}
+
+func TestUsersOwnFlagsWin(t *testing.T) {
+	for setting, want := range map[string]string{
+		"GOFLAGS=-trimpath=false": "^cgo=0 flags=-trimpath -trimpath=false go test ",
+		"GOFLAGS=-race":           "^cgo= flags=-trimpath -race go test ",
+		"CGO_ENABLED=1":           "^cgo=1 flags=-trimpath +go test ",
+	} {
+		calls := flagsOfGoCalls(t, "sim", setting)
+
+		assert.Regexp(t, want, calls[len(calls)-1], setting)
 	}
 }

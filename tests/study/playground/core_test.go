@@ -2,6 +2,8 @@ package main
 
 import (
 	"encoding/json"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"dbdb/tests/sim/play"
@@ -51,4 +53,19 @@ func TestPlayWithoutARule(t *testing.T) {
 	}
 	_, err = s.film(play.Request{Script: "cluster 3"}, "no-such-mutant")
 	assert.EqualError(t, err, `there is no mutant "no-such-mutant"`)
+}
+
+// The stub for go prints its arguments, and fails, so that they appear in the error.
+func TestOnlyTheSitesCoresHaveOtherFlagsThanThePlayground(t *testing.T) {
+	t.Chdir("../../..")
+	stubs := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(stubs, "go"), []byte("#!/bin/sh\necho \"$@\"; exit 1\n"), 0o700))
+	t.Setenv("PATH", stubs+":"+os.Getenv("PATH"))
+
+	localErr := buildCore(os.DevNull, shippedCore)
+	siteErr := buildCore(os.DevNull, shippedCore, "GOOS=js", "GOARCH=wasm")
+
+	require.ErrorContains(t, localErr, unoptimized)
+	assert.NotContains(t, localErr.Error(), "-trimpath", "the first puzzle would compile the standard library again")
+	assert.ErrorContains(t, siteErr, "-trimpath")
 }

@@ -101,7 +101,6 @@ func TestMakePlaygroundIgnoresAnExerciseThatDoesNotCompile(t *testing.T) {
 // has printed since.
 func makePlayground(t *testing.T, args string) (url string, pressCtrlC func() string) {
 	playground := exec.Command("make", "-s", "playground", "REPORT="+args)
-	playground.Env = append(os.Environ(), "GOFLAGS=-trimpath") // The copy then shares the build cache with the cores.
 	playground.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	pipe, err := playground.StdoutPipe()
 	require.NoError(t, err)
@@ -167,7 +166,7 @@ func TestTheLinkAfterADirectEditPlaysOnThatEdit(t *testing.T) {
 	v := visit(t, serveHere(t)) // This skips the test before the project is copied.
 	enterCopyOfProject(t)
 	applyByHand(t, "figure-8")
-	t.Setenv("GOFLAGS", "-trimpath -buildvcs=false") // The copy then shares the build cache with the cores.
+	t.Setenv("GOFLAGS", "-trimpath -buildvcs=false") // The core then shares the build cache with make partition.
 
 	report, err := exec.Command("make", "partition").CombinedOutput()
 	require.Error(t, err)

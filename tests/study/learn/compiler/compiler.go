@@ -98,8 +98,9 @@ func (c *Compiler) writeOverlay(o overlay.Overlay) error {
 }
 
 // compileAll is the full build. With -export, go list compiles each package, and prints the path of its archive.
+// With -trimpath and without cgo, it reuses the standard library that make has compiled.
 func (c *Compiler) compileAll(o overlay.Overlay) error {
-	listing, err := c.runGo("list", "-export", "-deps",
+	listing, err := c.runGo("list", "-export", "-deps", "-trimpath",
 		"-gcflags=dbdb/...="+strings.Join(compileFlags, " "),
 		"-overlay="+c.overlayConfig(),
 		"-f", "{{if .Export}}{{.ImportPath}}={{.Export}}{{end}}",
@@ -157,7 +158,8 @@ func (c *Compiler) compilePackage(o overlay.Overlay, dir string, archives map[st
 	args := []string{
 		"tool", "compile", "-complete", "-pack",
 		"-p=dbdb/" + dir,
-		"-trimpath=" + c.dir + "=>" + root,
+		// The export data includes the files' names, so they must be those of the full build.
+		"-trimpath=" + c.dir + "=>dbdb;" + root + "=>dbdb",
 		"-importcfg=" + importConfig,
 		"-o=" + archive,
 	}

@@ -19,6 +19,7 @@ var noise = regexp.MustCompile(`(?m)^# .*\n|^(?:\.\./)+|^/|` + overlay.YoursPref
 func (c *Compiler) runGo(args ...string) (string, error) {
 	var stdout, stderr strings.Builder
 	cmd := gotool.Command(c.ctx, c.dir, args...)
+	cmd.Env = append(cmd.Env, "CGO_ENABLED=0") // compileAll explains why.
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // This lets go remove its temporary files.
 	err := cmd.Run()
