@@ -100,7 +100,7 @@ func makeInCourse(t *testing.T, goScript string, args ...string) *exec.Cmd {
 func TestEachTargetStopsAtAnEmptyExerciseOrIsExempt(t *testing.T) {
 	exempt := []string{
 		"playground", "site", "learn", "mutant", "mutants", // These hide the student's functions from the compiler.
-		"lab", "stop", "clean", "clean-data", "help", "welcome", // These build no Raft of this checkout.
+		"lab", "stop", "clean", "clean-data", "help", "welcome", "say-compiling", // These build no Raft of this checkout.
 	}
 	targets := regexp.MustCompile(`(?m)^([a-z-]+):`).FindAllStringSubmatch(readFile(t, "../../Makefile"), -1)
 	require.NotEmpty(t, targets)
@@ -193,5 +193,20 @@ func TestUsersOwnFlagsWin(t *testing.T) {
 		calls := flagsOfGoCalls(t, "sim", setting)
 
 		assert.Regexp(t, want, calls[len(calls)-1], setting)
+	}
+}
+
+func TestEachTargetSaysFirstThatItCompiles(t *testing.T) {
+	targets := regexp.MustCompile(`(?m)^([a-z-]+):`).FindAllStringSubmatch(readFile(t, "../../Makefile"), -1)
+	require.NotEmpty(t, targets)
+	for _, match := range targets {
+		target := match[1]
+		cmd := makeWithStub(t, "echo go has started >&2; exit 1", target)
+
+		out, _ := cmd.CombinedOutput() // The stub fails.
+
+		if before, _, callsGo := strings.Cut(string(out), "go has started"); callsGo {
+			assert.Contains(t, before, "Compiling.", "make %s needs the prerequisite say-compiling", target)
+		}
 	}
 }

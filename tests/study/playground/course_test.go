@@ -114,6 +114,8 @@ func makePlayground(t *testing.T, args string) (url string, pressCtrlC func() st
 		return string(rest)
 	})
 	t.Cleanup(func() { pressCtrlC() })
+	notice, _ := out.ReadString('\n')
+	require.Contains(t, notice, "Compiling.")
 	line, _ := out.ReadString('\n')
 	start := strings.Index(line, "http://")
 	if start < 0 {

@@ -46,7 +46,7 @@ func TestFaultOfTheMachineGivesNoGrade(t *testing.T) {
 			output, _ := command.CombinedOutput()
 
 			assert.Equal(t, 1, command.ProcessState.ExitCode())
-			assert.Regexp(t, "^Nothing was graded, because .*"+cause+".* GOTMPDIR", string(output))
+			assert.Regexp(t, "^Compiling .*\nNothing was graded, because .*"+cause+".* GOTMPDIR", string(output))
 			assert.NoFileExists(t, path)
 		})
 	}

@@ -39,6 +39,7 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 
+	log.Printf("Compiling and testing %s. The first time, this can take a few minutes.", flags.Arg(0))
 	r, err := grade(ctx, flags.Arg(0), p)
 	err = cmp.Or(context.Cause(ctx), err) // After Ctrl-C, the score would be too low.
 	if gotool.IsFault(err) {
