@@ -37,6 +37,30 @@ func (v visitor) tap(x, y float64) {
 	v.await()
 }
 
+// pressByScreenReader sends the events with which Firefox presses a control for a screen reader. They count as a
+// first click, but no pointer goes down or up.
+func (v visitor) pressByScreenReader(selector string) {
+	v.t.Helper()
+	const send = "document.querySelector(%q).dispatchEvent(new %s(%q, { bubbles: true, cancelable: true, detail: 1 }))"
+	v.Read(fmt.Sprintf(send, selector, "MouseEvent", "mousedown"), new(bool))
+	v.Read(fmt.Sprintf(send, selector, "MouseEvent", "mouseup"), new(bool))
+	v.Read(fmt.Sprintf(send, selector, "PointerEvent", "click"), new(bool))
+	v.await()
+}
+
+func TestScreenReaderOfFirefoxPressesEachKindOfControl(t *testing.T) {
+	v := visit(t, serveHere(t)+electedLeader)
+
+	v.pressByScreenReader("[data-menu=n2]")
+	assert.True(t, v.sees("details[open] [data-menu=n2]"), "the menu opens")
+
+	moves := v.movesOf(func() { v.pressByScreenReader("[data-cmd='crash n2']") })
+	assert.Equal(t, []string{"crash n2"}, moves)
+
+	moves = v.movesOf(func() { v.pressByScreenReader(".link") })
+	assert.Len(t, moves, 1, "a link in the picture is cut")
+}
+
 func TestUnfinishedGesturesMakeNoMove(t *testing.T) {
 	v := visit(t, serveHere(t)+electedLeader)
 	v.Press("Tab") // A key that is held must have gone down on this page.

@@ -84,9 +84,11 @@ function onPointerUp(event) {
 }
 
 function onClick(event) {
-  const isFromKeyboard = event.detail === 0 // That includes a click by a screen reader or by code.
+  // No press precedes a click by the keyboard, by code or by some screen readers. Firefox counts a screen reader's click
+  // like that of a mouse, but names no pointer.
+  const isWithoutPointer = event.detail === 0 || event.pointerType === ''
   if (event.target.closest('[data-menu]')) event.preventDefault() // Its action opens the menu.
-  if (isFromKeyboard) activate(event.target.closest(controls))
+  if (isWithoutPointer) activate(event.target.closest(controls))
   else if (isStray) event.preventDefault()
   else if (press) completePress()
   dropPress()
