@@ -21,6 +21,8 @@ type checker struct {
 	// promisesOnly turns off the checks of internal rules. A run then continues until it breaks one
 	// of Raft's promises, such as Election Safety, which shows why the internal rule is needed.
 	promisesOnly bool
+	// isStrict turns on the checks in checks_strict.go. It is set in every random run.
+	isStrict bool
 	// isStopped is set by Stage.StopChecks. The checker then skips most checks, but keeps its models
 	// of the disks up to date.
 	isStopped bool
@@ -38,7 +40,7 @@ type checker struct {
 }
 
 func newChecker(w *world) *checker {
-	return &checker{w: w, leaders: map[raft.Term]raft.NodeID{}}
+	return &checker{w: w, isStrict: true, leaders: map[raft.Term]raft.NodeID{}}
 }
 
 // lastCommitted returns the highest index that any server has committed.

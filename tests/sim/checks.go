@@ -22,6 +22,10 @@ const (
 	leaderCompleteness property = "Leader Completeness"
 	stateMachineSafety property = "State Machine Safety"
 
+	// The two rules of §5.4, which only a strict run checks (see checks_strict.go).
+	electionRestriction property = "No vote for a log that is behind"
+	commitsOwnTerm      property = "A leader commits by an entry of its term"
+
 	// Properties of one server's state in memory.
 	risingIndexes           property = "Indexes only rise"
 	oneVote                 property = "One vote per term"

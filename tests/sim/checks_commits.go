@@ -42,6 +42,9 @@ func (c *checker) trackFirstCommit(n *node, st *raft.Status, i raft.Index, e ent
 	if !isDurable {
 		c.failInternal(committedDurable, "%v commits %d@%d, which no majority has on its disks", n, i, e.term)
 	}
+	if i == st.CommitIndex { // The last entry commits all earlier entries, whatever their terms.
+		c.checkCommitsOwnTerm(n, i, e)
+	}
 
 	c.committed = append(c.committed, commitment{entryID: e, inTerm: st.Term})
 	if e.kind == raft.EntryConfiguration {

@@ -121,6 +121,7 @@
 //	checks_log.go        appended and truncated entries
 //	checks_commits.go    committed and applied entries
 //	checks_leader.go     leaders, and leadership transfers
+//	checks_strict.go     the rules of §5.4 for votes and commits
 //	checks_messages.go   the messages of Figure 2
 //	diskstate.go         the model of a server's persistent state
 //	checks_disk.go       what a server saves

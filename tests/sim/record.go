@@ -35,6 +35,7 @@ func clusterCommand(p *profile) string {
 	if spares := p.nodes - p.founders; spares > 0 {
 		line += fmt.Sprintf(" spares=%d", spares)
 	}
+	line += " strict" // A replay needs the same checks as its run, or it could not repeat the failure.
 	line += fmt.Sprintf(" inflight=%d", p.raft.MaxInflight)
 	if p.raft.MaxBatchBytes > 0 {
 		line += fmt.Sprintf(" batch=%d", p.raft.MaxBatchBytes)

@@ -113,6 +113,8 @@ func (n *node) onTransition(e raft.Event) {
 	n.w.marks.hit(markOfRule[e.Rule])
 	n.w.recorder.recordTransition(n, e)
 	switch e.Rule {
+	case raft.RuleVoteGranted:
+		n.w.checker.checkVote(n, e)
 	case raft.RuleVoteRefused:
 		if n.hasNewerLogThan(e.Index, e.Of) {
 			n.w.marks.hit(markVoteRefusedForLog)

@@ -36,6 +36,7 @@ func (w *words) clusterOptions() sim.StageOptions {
 		ChunkBytes:     w.numberOption("chunk"),
 		Term:           raft.Term(w.numberOption("term")),
 		BareLogs:       w.flag("bare-logs"),
+		Strict:         w.flag("strict"),
 	}
 	w.clusterSize = o.Voters + o.Spares // The remaining options name servers, which must exist.
 	if o.Voters == 0 || w.clusterSize > maxServers {

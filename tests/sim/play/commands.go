@@ -34,6 +34,8 @@ import "dbdb/tests/sim"
 //	                     start with 1, never decrease, and not exceed the option term
 //	bare-logs            keeps the initial configuration out of the logs, as the paper's figures do;
 //	                     a log may then be empty, or start with any term
+//	strict               fails at a vote or a commit that breaks a rule of §5.4, as a random run does;
+//	                     by default, the script continues, and fails only if an entry is lost
 //
 // Timers:
 //
@@ -123,7 +125,7 @@ type syntax struct {
 // These forms are too long for the table of commands, or appear in it more than once.
 const (
 	clusterForm = "3 [spares=2] [pre-vote] [check-quorum] [random-timeouts] [seed=7] [inflight=1] [batch=1] " +
-		"[compacting=(n1, n2)] [chunk=64] [term=3] [n1=(1,1,2)] [bare-logs]"
+		"[compacting=(n1, n2)] [chunk=64] [term=3] [n1=(1,1,2)] [bare-logs] [strict]"
 	filtersForm = "[AppendEntries] [n1->n2] [term=3] [index=4] [with=granted]"
 	linksForm   = "n1 n2 …, or n1 … | n2 …, or n1->n2"
 )

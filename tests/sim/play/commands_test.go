@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cockroachdb/datadriven"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -31,6 +32,18 @@ func TestBareLogsPassAllChecks(t *testing.T) {
 		}
 		script[0] += " bare-logs term=1"
 		assert.Nil(t, script.Play(WithRecovery), script.Playground())
+	}
+}
+
+func TestOptionStrictSelectsTheStrictChecks(t *testing.T) {
+	for line, want := range map[string]bool{"cluster 3": false, "cluster 3 strict": true} {
+		_, args, err := datadriven.ParseLine(line)
+		require.NoError(t, err)
+		w := &words{unread: args}
+
+		options := w.clusterOptions()
+
+		assert.Equal(t, want, options.Strict, line)
 	}
 }
 
