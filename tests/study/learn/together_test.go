@@ -112,6 +112,14 @@ const doesNotWaitForASnapshot = `
 	}
 `
 
+// ignoresUnsavedEntries compares only the durable part of the log. Only a strict check of the simulator shows that.
+const ignoresUnsavedEntries = `
+	if a.LastLogTerm != r.log.lastTerm() {
+		return a.LastLogTerm > r.log.lastTerm()
+	}
+	return a.LastLogIndex >= r.disk.durableIndex
+`
+
 // firstVariant is the number of the only variant that an exercise has in these tests.
 const firstVariant = rig.Yours + 1
 
@@ -130,10 +138,11 @@ func testTogether(t *testing.T, j *judge.Judge) {
 	exitsOnce := fmt.Sprintf("if os.Mkdir(%q, 0o700) == nil { os.Exit(3) }\n", t.TempDir()+"/failed")
 	w := withSolutions(t, clashing)
 	require.NoError(t, j.Compile(w, overlay.Variants{
-		named(t, "takeSave"): {savesAtMost64Entries},
-		named(t, "save"):     {doesNotWaitForASnapshot},
-		named(t, "vote"):     {"select {}"},
-		countVote:            {exitsOnce + countVote.Reference},
+		named(t, "takeSave"):   {savesAtMost64Entries},
+		named(t, "save"):       {doesNotWaitForASnapshot},
+		named(t, "isUpToDate"): {ignoresUnsavedEntries},
+		named(t, "vote"):       {"select {}"},
+		countVote:              {exitsOnce + countVote.Reference},
 	}))
 	grader := grade.Grader{Judge: j, Book: w}
 	t.Run("a failure that does not repeat is no clash", func(t *testing.T) {
@@ -193,7 +202,7 @@ func testUnsafeSolutions(t *testing.T, grader grade.Grader) {
 		`replay go test ./tests/sim -run TestSim -seed=\d+ -v`
 	unsafe := []string{"save"}
 	if *allFlag {
-		unsafe = append(unsafe, "takeSave") // It takes many more seeds.
+		unsafe = append(unsafe, "takeSave", "isUpToDate") // These solutions would make the usual run longer.
 	}
 	for _, name := range unsafe {
 		t.Run("the simulator finds an unsafe "+name, func(t *testing.T) {

@@ -64,6 +64,15 @@ var properties = map[string]struct{ harm, rule string }{
 		harm: "an entry is committed too early, and can be lost",
 		rule: "An entry is committed only once a majority has stored it (§5.3).",
 	},
+	"No vote for a log that is behind": {
+		harm: "a server that lacks a committed entry can be elected",
+		rule: "A server votes only for a candidate whose log is at least as up-to-date as its own, " +
+			"including its entries that are not on disk yet (§5.4.1).",
+	},
+	"A leader commits by an entry of its term": {
+		harm: "an entry is committed too early, and can be lost",
+		rule: "A leader counts replicas only for entries of its own term (§5.4.2, Figure 8).",
+	},
 	"matchIndex is durable": {
 		harm: "the leader counts an entry that a follower lacks",
 		rule: "matchIndex is the highest entry known to be replicated on a server (Figure 2).",
