@@ -9,7 +9,7 @@ import "dbdb/raft"
 // Every random run is strict. A script is strict only if it asks for that (see StageOptions.Strict),
 // because a lesson or a counterexample must continue until the entry is lost.
 //
-// Both checks accept the cases in which breaking the rule can do no harm, because a variant of Raft or
+// Both checks accept some cases in which breaking the rule can do no harm, because a variant of Raft or
 // a student's correct solution may differ from dbdb there.
 
 // checkVote checks a vote that server n has just granted. The candidate's log must be at least as
@@ -47,7 +47,7 @@ func (c *checker) checkCommitsOwnTerm(n *node, i raft.Index, e entryID) {
 	// the leader's, as in Figure 8. So e is safe if there is no such term, or if every voter has e.
 	term := n.view.Term
 	hasTermBetween := e.term+1 < term
-	if !hasTermBetween {
+	if !hasTermBetween || c.isOwnTermOnQuorum(n, i) {
 		return
 	}
 	for _, m := range n.view.Configuration.Members {
@@ -56,4 +56,16 @@ func (c *checker) checkCommitsOwnTerm(n *node, i raft.Index, e entryID) {
 				n, term, i, e.term, m.ID)
 		}
 	}
+}
+
+// isOwnTermOnQuorum reports whether a majority has an entry of leader n's term after index i. The leader
+// could then commit that entry, so a variant that commits less is safe too.
+func (c *checker) isOwnTermOnQuorum(n *node, i raft.Index) bool {
+	v := &n.view
+	for later := i + 1; later <= v.log.last(); later++ {
+		if e := v.log.at(later); e.term == v.Term {
+			return c.durableOnQuorum(v.Configuration, later, e)
+		}
+	}
+	return false
 }

@@ -59,7 +59,7 @@ func TestCommitByAnEntryOfAnEarlierTermFails(t *testing.T) {
 		name        string
 		term        raft.Term  // the leader's term
 		commitIndex raft.Index // the leader's new commitIndex
-		holders     int        // the number of voters that have the leader's log on disk
+		holders     int        // the number of voters that have the committed entries on disk
 		fails       property
 	}{
 		{name: "old entry on a majority", term: 4, commitIndex: 2, holders: 2, fails: commitsOwnTerm},
@@ -76,6 +76,20 @@ func TestCommitByAnEntryOfAnEarlierTermFails(t *testing.T) {
 			assert.Equal(t, c.fails, failed)
 		})
 	}
+}
+
+// A variant may let a leader commit only what is on its own disk, although a majority has more.
+func TestCommitOfLessThanTheRuleAllowsPasses(t *testing.T) {
+	w := quietWorld()
+	entries := []raft.Entry{{Index: 2, Term: 2, Kind: raft.EntryNoop}, {Index: 3, Term: 4, Kind: raft.EntryNoop}}
+	for _, follower := range w.nodes[1:3] {
+		w.checker.trackDurableSave(follower, raft.Save{Seq: 2, Term: 4, Entries: entries})
+	}
+	const term, oldIndex, furtherHolders = 4, 2, 0
+
+	failed := failing(func() { commitAsN1(w, term, oldIndex, furtherHolders) })
+
+	assert.Equal(t, noCheck, failed)
 }
 
 func TestScriptIsStrictOnlyIfItAsks(t *testing.T) {
@@ -127,11 +141,11 @@ func voteForN2(voter *node, vote raft.Event) {
 }
 
 // commitAsN1 makes n1 the leader of a term, with the log 1@1, 2@2, 3@4, and has it commit up to
-// commitIndex. The given number of servers have that log on disk.
+// commitIndex. The given number of servers have those entries on disk.
 func commitAsN1(w *world, term raft.Term, commitIndex raft.Index, holders int) {
 	entries := []raft.Entry{{Index: 2, Term: 2, Kind: raft.EntryNoop}, {Index: 3, Term: 4, Kind: raft.EntryNoop}}
 	for _, n := range w.nodes[:holders] {
-		w.checker.trackDurableSave(n, raft.Save{Seq: 2, Term: term, Entries: entries})
+		w.checker.trackDurableSave(n, raft.Save{Seq: 2, Term: term, Entries: entries[:commitIndex-1]})
 	}
 	leader := w.nodes[0]
 	appendToView(leader, entries...)

@@ -169,6 +169,7 @@ func TestTheLinkAfterADirectEditPlaysOnThatEdit(t *testing.T) {
 	enterCopyOfProject(t)
 	applyByHand(t, "figure-8")
 	t.Setenv("GOFLAGS", "-trimpath -buildvcs=false") // The core then shares the build cache with make partition.
+	t.Setenv("CGO_ENABLED", "0")
 
 	report, err := exec.Command("make", "partition").CombinedOutput()
 	require.Error(t, err)
