@@ -2,15 +2,10 @@ package e2e
 
 import (
 	"fmt"
-	"os/exec"
 	"slices"
-	"strings"
 	"testing"
-	"time"
 
 	"dbdb/tests/testkit"
-
-	"github.com/stretchr/testify/require"
 )
 
 // This file starts several servers as a cluster, and finds their roles.
@@ -78,20 +73,6 @@ func awaitVoters(servers []*server) {
 			isNoVoter := func(m member) bool { return m.Role != "voter" }
 			return len(members) == len(servers) && !slices.ContainsFunc(members, isNoVoter)
 		})
-	}
-}
-
-// awaitListedVoters repeats "dbdb members" until it lists n voters. Unlike awaitVoters, the command can send a token.
-// The wait has a deadline, because the command is too slow for the number of polls that testkit.Eventually allows.
-func awaitListedVoters(t *testing.T, n int, members func() *exec.Cmd) {
-	deadline := time.Now().Add(time.Minute)
-	for {
-		out, _ := members().CombinedOutput()
-		if strings.Count(string(out), "voter") == n {
-			return
-		}
-		require.True(t, time.Now().Before(deadline), "not %d voters: %s", n, out)
-		time.Sleep(50 * time.Millisecond)
 	}
 }
 

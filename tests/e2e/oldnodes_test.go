@@ -6,6 +6,7 @@ import (
 	"iter"
 	"net"
 	"os/exec"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -43,9 +44,12 @@ func startWithToken(t *testing.T, binary string, size int) []*server {
 		s.start()
 		s.ready()
 	}
+	// awaitVoters cannot send a token, so this function asks the CLI.
+	allVote := command{line: "dbdb members", want: "…\n" + strings.Repeat("… voter …\n", size) + "…\n"}
 	for _, s := range servers {
-		awaitListedVoters(t, size, func() *exec.Cmd {
-			return exec.Command(binary, "--http", s.address(), "members", "--token-file", tokens)
+		awaitShown(t, allVote, func() string {
+			output, _ := exec.Command(binary, "--http", s.address(), "members", "--token-file", tokens).CombinedOutput()
+			return string(output)
 		})
 	}
 	return servers
