@@ -110,10 +110,14 @@ func (sh *shrinker) shrink() {
 // These constants are the approximate costs of starting a cluster and of recovery, in commands.
 const startCost, recoveryCost = 10, 200
 
+// hasBudget reports whether the search may still play a script. A pass with nested loops must stop without a budget,
+// because merely building its candidates can take minutes.
+func (sh *shrinker) hasBudget() bool { return sh.budget > 0 }
+
 // try runs s and reports whether it fails like the original. If so, s becomes the best script. Once the
 // budget is used up, try always returns false.
 func (sh *shrinker) try(s Script) bool {
-	if sh.budget <= 0 || !s.startsWithCluster() {
+	if !sh.hasBudget() || !s.startsWithCluster() {
 		return false
 	}
 	text := strings.Join(s, "\n")

@@ -56,6 +56,19 @@ func TestShrunkScriptHasOnlyNeededCommands(t *testing.T) {
 	assert.Equal(t, short, shrink(), "shrinking is deterministic")
 }
 
+// Some passes consider every block or pair of a script's commands, which takes minutes for a long script.
+func TestShrinkerWithoutBudgetDoesOnlyLinearWork(t *testing.T) {
+	allocations := func(commands int) float64 {
+		script := append(Script{"cluster 3"}, slices.Repeat(Script{"heal"}, commands)...)
+		sh := &shrinker{script: script, failsLikeOriginal: hasTwoLeaders, budget: 0}
+		return testing.AllocsPerRun(1, sh.shrink)
+	}
+
+	short, twiceAsLong := allocations(100), allocations(200)
+
+	assert.Less(t, twiceAsLong, 2.5*short)
+}
+
 func TestScriptThatDoesNotFailIsNotShrunk(t *testing.T) {
 	script := Script{"cluster 3", "timeout n1", "settle"}
 	short, failure := script.ShrinkWithin(ampleBudget)

@@ -188,7 +188,7 @@ func (sh *shrinker) simplify(at int) bool {
 
 // removePairs tries to remove two commands at once, such as a timeout and the delivery of a vote.
 func (sh *shrinker) removePairs() {
-	for a := len(sh.script) - 1; a >= 1; a-- {
+	for a := len(sh.script) - 1; a >= 1 && sh.hasBudget(); a-- {
 		for b := a - 1; b >= 1; b-- {
 			candidate := slices.Concat(sh.script[:b], sh.script[b+1:a], sh.script[a+1:])
 			if sh.try(candidate) {
@@ -203,7 +203,7 @@ func (sh *shrinker) removePairs() {
 // the server.
 func (sh *shrinker) removeServerInBlock() {
 	for n := 1; n <= sh.script.serverCount(); n++ {
-		for from := 1; from < len(sh.script); from++ {
+		for from := 1; from < len(sh.script) && sh.hasBudget(); from++ {
 			for to := len(sh.script); to > from+1; {
 				sh.removeMatching(from, to, func(line string) bool { return mentions(line, n) })
 				to = min(to-1, len(sh.script)) // The script may have become shorter.
@@ -215,7 +215,7 @@ func (sh *shrinker) removeServerInBlock() {
 // replaceWithTimer tries to replace a block with one heartbeat or timeout. For example, a heartbeat may
 // have the same effect as a whole election. It stops at the first success.
 func (sh *shrinker) replaceWithTimer() {
-	for size := len(sh.script) - 1; size > 1; size-- {
+	for size := len(sh.script) - 1; size > 1 && sh.hasBudget(); size-- {
 		for from := 1; from+size <= len(sh.script); from++ {
 			for n := 1; n <= sh.script.serverCount(); n++ {
 				if sh.replace(from, from+size, "heartbeat "+serverName(n)) {
