@@ -112,7 +112,7 @@ const doesNotWaitForASnapshot = `
 	}
 `
 
-// ignoresUnsavedEntries compares only the durable part of the log. Only a strict check of the simulator shows that.
+// ignoresUnsavedEntries compares only the durable part of the log. In a cluster, only a strict check shows that.
 const ignoresUnsavedEntries = `
 	if a.LastLogTerm != r.log.lastTerm() {
 		return a.LastLogTerm > r.log.lastTerm()

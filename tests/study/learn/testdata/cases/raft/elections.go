@@ -160,6 +160,28 @@ func rigLargeVoteRequests(f func(start func() *Raft, a RequestVoteArgs)) {
 	})
 }
 
+// rigUnsavedVoteRequests calls f with voters whose last entry is still being written to the disk.
+func rigUnsavedVoteRequests(f func(start func() *Raft, a RequestVoteArgs)) {
+	const candidateTerm = 4
+	for _, log := range [][]Term{{1, 2, 2}, {1, 2, 3}} {
+		s := rigSetup{term: candidateTerm, log: log}
+		voter := func() *Raft {
+			r := s.follower()
+			r.disk.durableIndex--
+			return r
+		}
+		rigVoteRequests(s, candidateTerm, func(a RequestVoteArgs) { f(voter, a) })
+	}
+}
+
+// rigGivenVoter describes a server that is asked for its vote.
+func rigGivenVoter(t *rig.Trial, r *Raft) {
+	rigGiven(t, r)
+	if r.disk.durableIndex < r.log.lastIndex() {
+		t.Given("Its last entry is not on its disk yet. After the fsync, it will acknowledge that entry to the old leader.")
+	}
+}
+
 // rigCompareLogs explains whether the candidate's log is at least as up-to-date as the voter's.
 func rigCompareLogs(r *Raft, a RequestVoteArgs) string {
 	switch {
@@ -200,13 +222,14 @@ func rigVote(c *rig.Cases) {
 		rigVoteRequests(rigSetup{log: []Term{1}}, 3, func(a RequestVoteArgs) { try(start, a) })
 	}
 	rigLargeVoteRequests(try)
+	rigUnsavedVoteRequests(try)
 }
 
 func rigTryVote(t *rig.Trial, start func() *Raft, a RequestVoteArgs) {
 	shouldGrant := start().vote(a) // Outside t.Call, the reference runs.
 	r := start()
 	because, why := rigVoteReasons(r, a, shouldGrant)
-	rigGiven(t, r)
+	rigGivenVoter(t, r)
 
 	var granted bool
 	step := fmt.Sprintf("n2 asks for its vote: Term %d, LastLogIndex %d, LastLogTerm %d.",
@@ -250,7 +273,7 @@ func rigIsUpToDate(c *rig.Cases) {
 		c.Try(func(t *rig.Trial) {
 			r := start()
 			because := rigCompareLogs(r, a)
-			rigGiven(t, r)
+			rigGivenVoter(t, r)
 
 			var isUpToDate bool
 			step := fmt.Sprintf("A candidate of term %d has LastLogIndex %d, LastLogTerm %d.",
@@ -271,6 +294,7 @@ func rigIsUpToDate(c *rig.Cases) {
 	rigServers(4, tryVoter)
 	tryVoter(rigSetup{}) // Its log is empty.
 	rigLargeVoteRequests(try)
+	rigUnsavedVoteRequests(try)
 }
 
 // --- countVote ---
