@@ -64,9 +64,9 @@ func TestShrinkerWithoutBudgetDoesOnlyLinearWork(t *testing.T) {
 		return testing.AllocsPerRun(1, sh.shrink)
 	}
 
-	short, twiceAsLong := allocations(100), allocations(200)
+	short, twiceAsLong := allocations(200), allocations(400)
 
-	assert.Less(t, twiceAsLong, 2.5*short)
+	assert.Less(t, twiceAsLong, 2.2*short)
 }
 
 func TestScriptThatDoesNotFailIsNotShrunk(t *testing.T) {
