@@ -7,6 +7,7 @@ import (
 
 	"dbdb/cmd/dbdb/cli"
 	"dbdb/cmd/dbdb/internal/pemfile"
+	"dbdb/cmd/dbdb/internal/redact"
 	"dbdb/cmd/dbdb/internal/tokens"
 	"dbdb/cmd/dbdb/internal/transport"
 )
@@ -17,8 +18,8 @@ type Access transport.Client
 // Flags returns --token-file and --tls-ca, which store their credentials in a.
 func (a *Access) Flags() []cli.Flag {
 	return []cli.Flag{
-		{Name: "token-file", Value: "<file>", Rare: true, Help: "authenticate with the first token in this file (env DBDB_TOKEN_FILE)", Set: a.ReadTokens},
-		{Name: "tls-ca", Value: "<file>", Rare: true, Help: "use HTTPS and trust this CA certificate (env DBDB_TLS_CA)", Set: a.Trust},
+		{Name: "token-file", Value: "<file>", Rare: true, Help: "authenticate with the first token in this file (env DBDB_TOKEN_FILE)", Set: redact.File(a.ReadTokens)},
+		{Name: "tls-ca", Value: "<file>", Rare: true, Help: "use HTTPS and trust this CA certificate (env DBDB_TLS_CA)", Set: redact.File(a.Trust)},
 	}
 }
 

@@ -1,0 +1,82 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"dbdb/rpc"
+
+	"github.com/stretchr/testify/assert"
+)
+
+// This file tests that the error for a flag's value repeats no secret.
+
+// nodeLine is a valid command line for a node, until a test adds a flag.
+const nodeLine = "--node-id n --raft-port 2221 --http-port 8221"
+
+// flagUse is a flag, and the command line to which a test adds it.
+type flagUse struct{ line, flag string }
+
+var fileFlags = []flagUse{
+	{nodeLine, "cluster-key"}, {nodeLine, "token-file"}, {nodeLine, "tls-ca"},
+	{nodeLine + " --tls-key /dev/null", "tls-cert"}, {nodeLine + " --tls-cert /dev/null", "tls-key"},
+	{"get x", "token-file"}, {"get x", "tls-ca"},
+	{"recover --data-dir data", "token-file"}, {"recover --data-dir data", "tls-ca"},
+}
+
+// usageErrors gives the value as "--flag value", as "--flag=value" and as a variable. It returns the three messages.
+func (u flagUse) usageErrors(t *testing.T, value string) (messages []string) {
+	variable := "DBDB_" + strings.ToUpper(strings.ReplaceAll(u.flag, "-", "_"))
+	for _, form := range []struct{ args, env []string }{
+		{args: []string{"--" + u.flag, value}},
+		{args: []string{"--" + u.flag + "=" + value}},
+		{env: []string{variable + "=" + value}},
+	} {
+		args := append(strings.Fields(u.line), form.args...)
+		code, _, stderr := runOnce(t, form.env, args...)
+		assert.Equal(t, exitUsage, code, u)
+		messages = append(messages, stderr)
+	}
+	return messages
+}
+
+func TestSecretInPlaceOfItsFileIsNotPrinted(t *testing.T) {
+	secret := rpc.NewSecret()
+	pem := fmt.Sprintf("-----BEGIN PRIVATE KEY-----\n%s\n-----END PRIVATE KEY-----", secret)
+	for _, use := range fileFlags {
+		for _, value := range []string{secret, pem} {
+			for _, message := range use.usageErrors(t, value) {
+				assert.NotContains(t, message, secret[:8], use)
+				assert.Contains(t, message, "needs the name of a file", use)
+			}
+		}
+	}
+}
+
+func TestMissingFileOfSecretsIsNamed(t *testing.T) {
+	for _, use := range fileFlags {
+		for _, message := range use.usageErrors(t, "secrets/missing") {
+			assert.Contains(t, message, "open secrets/missing: no such file", use)
+		}
+	}
+}
+
+func TestCredentialsInAddressAreNotPrinted(t *testing.T) {
+	addressFlags := []flagUse{
+		{nodeLine, "join"}, {nodeLine, "peers"}, {nodeLine, "bind"}, {nodeLine, "advertise-host"}, {nodeLine, "page-host"},
+		{"get x", "http"},
+	}
+	values := []string{
+		"http://ada:hunter@node1:8221", "https://hunter@node1:8221", "ada:hunter,hunter@hunter/hunter@node1:8221",
+		"ada:hunter@node2:8222,ada:hunter@node1:8221",
+	}
+	for _, use := range addressFlags {
+		for _, value := range values {
+			for _, message := range use.usageErrors(t, value) {
+				assert.NotContains(t, message, "hunter", use)
+				assert.Contains(t, message, `invalid value "…@node1:8221"`, use)
+			}
+		}
+	}
+}
