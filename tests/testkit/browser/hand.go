@@ -112,12 +112,14 @@ func (p *Page) Scroll(x, y, pixels float64) {
 		DeltaY float64 `json:"deltaY"`
 	}
 	p.call("Input.dispatchMouseEvent", wheel{Type: "mouseWheel", X: x, Y: y, DeltaY: pixels}, nil)
+	p.awaitFrames()
 }
 
 // UseFinger gives the window a touch screen.
 func (p *Page) UseFinger() {
 	p.t.Helper()
 	p.call("Emulation.setTouchEmulationEnabled", map[string]bool{"enabled": true}, nil)
+	p.awaitFrames()
 }
 
 // Tap touches a point of the touch screen.
