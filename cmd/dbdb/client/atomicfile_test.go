@@ -39,77 +39,29 @@ func TestNewFileIsClosedBeforeItIsChecked(t *testing.T) {
 	assert.Equal(t, "old", readFile(t, path))
 }
 
-// An rclone mount deletes the old file before it moves the new one.
+// An rclone mount deletes the old file before it moves the new one. If the move fails, the mount may still list the
+// old file. So neither the error nor the listing proves that the old backup exists.
 func TestNewFileSurvivesAFailedRename(t *testing.T) {
-	path := testkit.TempFile(t, "all", "old")
+	t.Cleanup(func() { rename = os.Rename })
 	write := func(w io.Writer) error {
 		_, err := io.WriteString(w, "new")
 		return err
 	}
-	var newFile string
-	blockRename := func(newPath string) error {
-		newFile = newPath
-		require.NoError(t, os.Remove(path))
-		return os.Mkdir(path, 0o700)
+	accept := func(string) error { return nil }
+	for _, failure := range []syscall.Errno{syscall.EPERM, syscall.EACCES, syscall.EBUSY, syscall.EIO} {
+		path := testkit.TempFile(t, "all", "old")
+		var newFile string
+		rename = func(from, _ string) error {
+			newFile = from
+			return failure
+		}
+
+		err := replaceFile(path, io.Discard, write, accept)
+
+		assert.ErrorIs(t, err, failure)
+		assert.ErrorContains(t, err, "The new backup was written to "+newFile+": keep it")
+		assert.Equal(t, "new", readFile(t, newFile))
 	}
-
-	err := replaceFile(path, io.Discard, write, blockRename)
-
-	assert.ErrorContains(t, err, "The new backup was written to "+newFile)
-	assert.Equal(t, "new", readFile(t, newFile))
-}
-
-// oldAndNewFile creates the two files of a rename.
-func oldAndNewFile(t *testing.T) (path, newPath string, old fs.FileInfo) {
-	path = testkit.TempFile(t, "all", "old")
-	newPath = path + ".1"
-	testkit.WriteFile(t, newPath, "new")
-	old, err := os.Stat(path)
-	require.NoError(t, err)
-	return path, newPath, old
-}
-
-// A sticky folder refuses with EPERM, and a file that Docker mounts by itself refuses with EBUSY.
-func TestRefusedRenameLeavesOnlyTheOldFile(t *testing.T) {
-	for _, refusal := range []syscall.Errno{syscall.EPERM, syscall.EACCES, syscall.EBUSY} {
-		path, newPath, old := oldAndNewFile(t)
-
-		err := handleFailedRename(&os.LinkError{Err: refusal}, newPath, path, old)
-
-		assert.ErrorIs(t, err, refusal)
-		assert.ErrorContains(t, err, "No new backup was made, and "+path+" is unchanged")
-		assert.NoFileExists(t, newPath)
-		assert.Equal(t, "old", readFile(t, path))
-	}
-}
-
-func TestNewFileSurvivesARefusedRenameIfTheOldFileIsGone(t *testing.T) {
-	path, newPath, old := oldAndNewFile(t)
-	require.NoError(t, os.Remove(path))
-
-	err := handleFailedRename(&os.LinkError{Err: syscall.EPERM}, newPath, path, old)
-
-	assert.ErrorContains(t, err, newPath+": keep it")
-	assert.FileExists(t, newPath)
-}
-
-// The cache of a mount may still list an old file that the cloud has deleted.
-func TestNewFileSurvivesAnIOErrorAlthoughTheOldFileIsListed(t *testing.T) {
-	path, newPath, old := oldAndNewFile(t)
-
-	err := handleFailedRename(&os.LinkError{Err: syscall.EIO}, newPath, path, old)
-
-	assert.ErrorContains(t, err, newPath+": keep it")
-	assert.FileExists(t, newPath)
-}
-
-func TestFirstBackupSurvivesARefusedRename(t *testing.T) {
-	newPath := testkit.TempFile(t, "all.1", "new")
-
-	err := handleFailedRename(syscall.EPERM, newPath, "all", nil)
-
-	assert.EqualError(t, err, "operation not permitted. The new backup was written to "+newPath)
-	assert.FileExists(t, newPath)
 }
 
 type fileWithoutChmod struct{ *os.File }
