@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -46,7 +48,8 @@ func TestCurlIsToldOfTheWebUI(t *testing.T) {
 }
 
 // A value of the store may be markup. The policy forbids scripts in it, and text is never parsed.
-func TestPageMakesNoMarkupFromText(t *testing.T) {
+func TestLintPageMakesNoMarkupFromText(t *testing.T) {
+	testkit.Lint(t, "Build the element with the helpers of httpapi/webpage/dom.js, and load nothing from another host.")
 	scripts, err := filepath.Glob("webpage/[^.]*.js")
 	require.NoError(t, err)
 	require.NotEmpty(t, scripts)

@@ -7,15 +7,20 @@ import (
 	"strings"
 	"testing"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
 // This file checks that the Go code in the documents matches the examples, which go test compiles and runs.
 
+const copyTheExample = "Copy the code and its output from httpapi/client/example*_test.go to the page again."
+
 var goBlock = regexp.MustCompile("(?s)```go\n(.*?)```")
 
-func TestREADMEBeginsWithTheExampleAsAProgram(t *testing.T) {
+func TestLintREADMEBeginsWithTheExampleAsAProgram(t *testing.T) {
+	testkit.Lint(t, copyTheExample)
 	asProgram := strings.NewReplacer(
 		"package client_test", "package main",
 		"Example()", "main()",
@@ -28,7 +33,8 @@ func TestREADMEBeginsWithTheExampleAsAProgram(t *testing.T) {
 	assert.Equal(t, want, first[1])
 }
 
-func TestREADMEShowsTheOtherExamplesInAtMost47Lines(t *testing.T) {
+func TestLintREADMEShowsTheOtherExamplesInAtMost47Lines(t *testing.T) {
+	testkit.Lint(t, copyTheExample)
 	programs := goBlock.FindAllStringSubmatch(readFiles(t, "README.md"), -1)
 	require.Len(t, programs, 5, "want the first program, and the examples of Update, Watch, Lock and Register")
 
@@ -42,7 +48,8 @@ func TestREADMEShowsTheOtherExamplesInAtMost47Lines(t *testing.T) {
 }
 
 // TestHistoricClientWorksInOtherModules in tests/e2e runs the first program, and compares its output.
-func TestREADMEShowsTheOutputsOfTheExamples(t *testing.T) {
+func TestLintREADMEShowsTheOutputsOfTheExamples(t *testing.T) {
+	testkit.Lint(t, copyTheExample)
 	var verified []string
 	outputComment := regexp.MustCompile(`(?s)// Output:\s(.*?)\n}`)
 	for _, comment := range outputComment.FindAllStringSubmatch(readFiles(t, "example*_test.go"), -1) {
@@ -57,7 +64,8 @@ func TestREADMEShowsTheOutputsOfTheExamples(t *testing.T) {
 	}
 }
 
-func TestRecipesShowTheElectionExample(t *testing.T) {
+func TestLintRecipesShowTheElectionExample(t *testing.T) {
+	testkit.Lint(t, copyTheExample)
 	recipes := readFiles(t, "../../cmd/dbdb/docs/recipes.md")
 
 	program := goBlock.FindStringSubmatch(recipes)

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -38,7 +40,8 @@ func readReleases(t *testing.T) (steps, commits string) {
 	return steps, strings.TrimSpace(commits)
 }
 
-func TestChangelogHasThisReleaseAndEachThatHasSteps(t *testing.T) {
+func TestLintChangelogHasThisReleaseAndEachThatHasSteps(t *testing.T) {
+	testkit.Lint(t, "Update the table of commits in cmd/dbdb/docs/releases.md.")
 	steps, commits := readReleases(t)
 	assert.Contains(t, commits, "| "+releaseNumber+" |")
 	for _, cell := range regexp.MustCompile(`(?m)^\| [0-9.]+ \|`).FindAllString(steps, -1) {
@@ -47,7 +50,8 @@ func TestChangelogHasThisReleaseAndEachThatHasSteps(t *testing.T) {
 }
 
 // Only the first row cannot know its commit yet.
-func TestChangelogNamesTheCommitOfEachEarlierRelease(t *testing.T) {
+func TestLintChangelogNamesTheCommitOfEachEarlierRelease(t *testing.T) {
+	testkit.Lint(t, "Update the table of commits in cmd/dbdb/docs/releases.md.")
 	_, commits := readReleases(t)
 	for _, row := range strings.Split(commits, "\n")[1:] {
 		assert.Regexp(t, "^\\| [0-9.]+ \\| `[0-9a-f]+` \\|$", row)

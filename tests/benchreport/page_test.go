@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -26,7 +28,7 @@ func requireGenerated(t *testing.T, path, want string) {
 	if *rewrite {
 		require.NoError(t, os.WriteFile(path, []byte(want), 0o644))
 	}
-	require.Equal(t, want, readFile(t, path), "%s is out of date; run: make generate", path)
+	require.Equal(t, want, readFile(t, path), "%s is out of date", path)
 }
 
 func readFile(t *testing.T, path string) string {
@@ -35,7 +37,8 @@ func readFile(t *testing.T, path string) string {
 	return string(text)
 }
 
-func TestPageSummarizesTheRawOutput(t *testing.T) {
+func TestLintPageSummarizesTheRawOutput(t *testing.T) {
+	testkit.Lint(t, "Run make generate.")
 	raw := withoutSuperseded(readFile(t, rawPath))
 	requireGenerated(t, rawPath, raw)
 	requireGenerated(t, picturePath, draw(t, parseRaw(t, raw)))
@@ -46,7 +49,8 @@ func TestPageSummarizesTheRawOutput(t *testing.T) {
 	requireGenerated(t, pagePath, table.ReplaceAllLiteralString(page, summarize(t, raw)))
 }
 
-func TestPageWarnsOfOtherGCSettingsOnlyWhileARunHasThem(t *testing.T) {
+func TestLintPageWarnsOfOtherGCSettingsOnlyWhileARunHasThem(t *testing.T) {
+	testkit.Lint(t, "Add or remove that warning in tests/bench/README.md.")
 	const warning = "were measured with Go's default GC settings"
 	raw := readFile(t, rawPath)
 	needed := strings.Count(raw, SameGC) < len(rawRun.FindAllString(raw, -1))
@@ -55,7 +59,8 @@ func TestPageWarnsOfOtherGCSettingsOnlyWhileARunHasThem(t *testing.T) {
 }
 
 // The conclusions at the top of the page are prose, so make generate cannot rewrite them.
-func TestConclusionsQuoteTheTable(t *testing.T) {
+func TestLintConclusionsQuoteTheTable(t *testing.T) {
+	testkit.Lint(t, "Update the figures at the top of tests/bench/README.md.")
 	quotedLoads := []string{
 		"fleet: set", "fleet: get", "70 ms: set, 16 clients",
 		"kill -9, equal timeouts", "SIGSTOP, equal timeouts", "500,000 values of 400 bytes",

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -25,12 +27,14 @@ var (
 )
 
 // The README states this method. A run of all rows measures for a shorter time.
-func TestFrontPageComesFromFiveRoundsOfTenSeconds(t *testing.T) {
+func TestLintFrontPageComesFromFiveRoundsOfTenSeconds(t *testing.T) {
+	testkit.Lint(t, remeasure)
 	run := lastRunWithHeadlines(t, readFile(t, rawPath))
-	require.Regexp(t, `(?m)^Rounds: 5, .* \(fleet: 10 s\)\.$`, run, remeasure)
+	require.Regexp(t, `(?m)^Rounds: 5, .* \(fleet: 10 s\)\.$`, run)
 }
 
-func TestFrontPageShowsOneRun(t *testing.T) {
+func TestLintFrontPageShowsOneRun(t *testing.T) {
+	testkit.Lint(t, "Keep the README's table under the heading Performance, and run make generate.")
 	table, err := headlineTable(t, readFile(t, rawPath))
 	require.NoError(t, err, remeasure)
 	readme := readFile(t, readmePath)

@@ -63,8 +63,8 @@ func commandsInProgram(f *ast.File) (commands []string) {
 }
 
 // zsh is the default shell of macOS.
-func TestCommandsCanBePastedIntoZsh(t *testing.T) {
-	enterRoot(t)
+func TestLintCommandsCanBePastedIntoZsh(t *testing.T) {
+	lintRoot(t, "Quote the word that zsh would expand, or move the comment out of the block.")
 	commands := map[string][]string{}
 	for path, doc := range documents(t) {
 		commands[path] = commandsInDocument(doc)
@@ -84,8 +84,8 @@ func TestCommandsCanBePastedIntoZsh(t *testing.T) {
 }
 
 // A plain go build fails in a checkout that another user owns.
-func TestToolsBuildThroughOneFunction(t *testing.T) {
-	enterRoot(t)
+func TestLintToolsBuildThroughOneFunction(t *testing.T) {
+	lintRoot(t, "Build the program with gotool.Build.")
 	plainBuild := regexp.MustCompile(`"go", +"build"`)
 	walk(t, func(path string) {
 		if strings.HasSuffix(path, ".go") && !strings.HasPrefix(path, "tests/testkit/gotool/") {

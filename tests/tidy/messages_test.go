@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestTroubleshootingQuotesExistingMessages(t *testing.T) {
-	enterRoot(t)
+func TestLintTroubleshootingQuotesExistingMessages(t *testing.T) {
+	lintRoot(t, "Quote the current message in cmd/dbdb/docs/troubleshooting.md.")
 	source := shippedCode(t)
 	exampleValue := regexp.MustCompile(`\S*[\d…]\S*`)
 	quotations := regexp.MustCompile("(?m)^> .+").FindAllString(read(t, "cmd/dbdb/docs/troubleshooting.md"), -1)
@@ -25,8 +25,8 @@ func TestTroubleshootingQuotesExistingMessages(t *testing.T) {
 	}
 }
 
-func TestMessagesCiteExistingSections(t *testing.T) {
-	enterRoot(t)
+func TestLintMessagesCiteExistingSections(t *testing.T) {
+	lintRoot(t, "Give the message the section's current heading.")
 	source := shippedCode(t)
 	citations := regexp.MustCompile(`"([^"\n]+)" in the\s+manual's (\w+\.md)`).FindAllStringSubmatch(source, -1)
 	require.NotEmpty(t, citations)
@@ -38,8 +38,8 @@ func TestMessagesCiteExistingSections(t *testing.T) {
 }
 
 // testkit.Phrase explains why a check declares the phrases that it looks for.
-func TestChecksLookForExistingMessages(t *testing.T) {
-	enterRoot(t)
+func TestLintChecksLookForExistingMessages(t *testing.T) {
+	lintRoot(t, "Give that call of Phrase the current file and wording of its message.")
 	call := regexp.MustCompile(`testkit\.Phrase\((?:"([^"]+)", "([^"]+)"\))?`)
 	calls := 0
 	walk(t, func(path string) {

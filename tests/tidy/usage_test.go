@@ -28,8 +28,8 @@ var quotedExamples = map[string]string{
 // headingsOfDrawings names the sections whose indented blocks are not Go code.
 var headingsOfDrawings = []string{"Layout on disk"}
 
-func TestPackageCommentsBeginWithCode(t *testing.T) {
-	enterRoot(t)
+func TestLintPackageCommentsBeginWithCode(t *testing.T) {
+	lintRoot(t, "Show code after the first paragraph of the package's comment.")
 	for dir := range quotedExamples {
 		blocks := packageComment(t, dir)
 
@@ -38,8 +38,8 @@ func TestPackageCommentsBeginWithCode(t *testing.T) {
 	}
 }
 
-func TestCodeInPackageCommentsComesFromExamples(t *testing.T) {
-	enterRoot(t)
+func TestLintCodeInPackageCommentsComesFromExamples(t *testing.T) {
+	lintRoot(t, "Copy the code in the package's comment from its example again.")
 	for dir, pattern := range quotedExamples {
 		var examples []string
 		for _, path := range glob(t, pattern) {

@@ -9,8 +9,8 @@ import (
 )
 
 // With go-version-file, a workflow would install exactly the patch release in go.mod, without later fixes.
-func TestWorkflowsInstallTheNewestPatchOfOurGo(t *testing.T) {
-	enterRoot(t)
+func TestLintWorkflowsInstallTheNewestPatchOfOurGo(t *testing.T) {
+	lintRoot(t, "Give the workflow the version in go.mod, without its patch number.")
 	ours := matches(`(?m)^go (\d+\.\d+)`, read(t, "go.mod"))
 	workflows, err := filepath.Glob(".github/workflows/[^.]*.yml")
 	require.NoError(t, err)

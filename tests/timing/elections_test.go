@@ -14,6 +14,7 @@ import (
 	"dbdb/raft"
 	"dbdb/raft/wal"
 	"dbdb/rpc"
+	"dbdb/tests/testkit"
 	"dbdb/tests/testkit/simcluster"
 
 	"github.com/stretchr/testify/assert"
@@ -24,13 +25,14 @@ import (
 
 var fast = speed{2 * ms, ms}
 
-func TestElectionTimeoutIsTheDocumentedOne(t *testing.T) {
+func TestLintElectionTimeoutIsTheDocumentedOne(t *testing.T) {
+	testkit.Lint(t, "Update DESIGN.md's table of timeouts, and its other multiples of E.")
 	design, err := os.ReadFile("../../DESIGN.md")
 	require.NoError(t, err)
 	shortest := electionTimeout().Milliseconds()
 	row := fmt.Sprintf("| Election timeout | %d to %d ms", shortest, 2*shortest)
 	if !strings.Contains(string(design), row) {
-		t.Errorf("To match ElectionTicks in raft/settings.go, DESIGN.md's table of timeouts must say %q. Update its other multiples of E too.", row)
+		t.Errorf("To match ElectionTicks in raft/settings.go, DESIGN.md's table of timeouts must say %q.", row)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dbdb/httpapi/client"
+	"dbdb/tests/testkit"
 	"dbdb/tests/testkit/simcluster"
 
 	"github.com/stretchr/testify/assert"
@@ -86,7 +87,8 @@ func measure(t *testing.T, size int, d simcluster.Delays, step time.Duration) (a
 	return all
 }
 
-func TestRoundTripsAndFsyncsAreThoseOfTheManual(t *testing.T) {
+func TestLintRoundTripsAndFsyncsAreThoseOfTheManual(t *testing.T) {
+	testkit.Lint(t, "If you meant to change these costs, update their table in cmd/dbdb/docs/deployment.md.")
 	three := measure(t, 3, simcluster.Delays{Link: slow}, 2*slow)
 	five := measure(t, 5, simcluster.Delays{Link: slow}, 2*slow)
 	fsyncs := measure(t, 3, simcluster.Delays{Link: negligible, Fsync: slow}, slow)

@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 
 	"dbdb/kvstore/api"
+	"dbdb/tests/testkit"
 
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/stretchr/testify/assert"
@@ -67,7 +68,8 @@ func TestRoutesMatch(t *testing.T) {
 	})
 }
 
-func TestNamesMatch(t *testing.T) {
+func TestLintNamesMatch(t *testing.T) {
+	testkit.Lint(t, "Update the codes, headers or parameters in httpapi/openapi.yaml, or the folders and patterns in this test.")
 	doc, code := load(t), source(t)
 	statuses := []string{"405"} // belongs to no operation
 	var codes, headers, parameters []string

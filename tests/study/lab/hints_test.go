@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -18,7 +20,8 @@ func readHints(t *testing.T) string {
 	return string(hints)
 }
 
-func TestHintsAreShort(t *testing.T) {
+func TestLintHintsAreShort(t *testing.T) {
+	testkit.Lint(t, "Shorten tests/study/lab/HINTS.md.")
 	assert.LessOrEqual(t, len(strings.Fields(readHints(t))), 1150)
 }
 

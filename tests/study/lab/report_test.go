@@ -13,6 +13,7 @@ import (
 
 	"dbdb/tests/mutants/mutant"
 	"dbdb/tests/study/typedlogs"
+	"dbdb/tests/testkit"
 	"dbdb/tests/testkit/browser"
 )
 
@@ -104,7 +105,8 @@ func TestPlaygroundReadsTheLogsOfAFailure(t *testing.T) {
 	assert.Equal(t, typedlogs.Log{1, 3}, answer.Servers[1].Log)
 }
 
-func TestPictureHasThePlaygroundsColors(t *testing.T) {
+func TestLintPictureHasThePlaygroundsColors(t *testing.T) {
+	testkit.Lint(t, "Give tests/study/lab/picture.html the colors of the playground's style.css.")
 	style, err := os.ReadFile(filepath.Join(root, "tests/study/playground/page/style.css"))
 	require.NoError(t, err)
 	for term := 1; term <= 7; term++ {

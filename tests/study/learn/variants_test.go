@@ -12,6 +12,7 @@ import (
 	"dbdb/tests/study/learn/judge"
 	"dbdb/tests/study/learn/overlay"
 	"dbdb/tests/study/learn/rig"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -85,7 +86,8 @@ func findVariant(t *testing.T, variants []variant, title string) variant {
 	return variants[k]
 }
 
-func TestEachChapterHasVariants(t *testing.T) {
+func TestLintEachChapterHasVariants(t *testing.T) {
+	testkit.Lint(t, "Add solutions to tests/study/learn/testdata/solutions.")
 	variants, _ := loadVariants(t)
 	right := map[*course.Exercise]int{}
 	wrong := map[*course.Exercise]int{}

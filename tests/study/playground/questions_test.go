@@ -239,7 +239,8 @@ func TestSearchGivesNothingAway(t *testing.T) {
 	}
 }
 
-func TestEveryItemHasSearchWords(t *testing.T) {
+func TestLintEveryItemHasSearchWords(t *testing.T) {
+	testkit.Lint(t, "Update tests/study/playground/page/questions.txt.")
 	items := []string{"logs", "properties"}
 	var described []string
 	for _, c := range allChanges(t) {
