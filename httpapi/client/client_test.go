@@ -254,3 +254,10 @@ func TestClientNeedsOnlyTheStandardLibrary(t *testing.T) {
 	require.NoError(t, err, "%s", out)
 	assert.Equal(t, "dbdb/httpapi/client\n", string(out))
 }
+
+func TestErrorForAnEndpointOmitsItsPassword(t *testing.T) {
+	_, err := client.New(client.Config{Endpoints: []string{"http://ada:hunter@localhost:8221"}})
+
+	assert.ErrorContains(t, err, `invalid endpoint "…@localhost:8221"`)
+	assert.NotContains(t, err.Error(), "hunter")
+}

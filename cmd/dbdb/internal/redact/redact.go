@@ -4,6 +4,7 @@ package redact
 
 import (
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -40,13 +41,14 @@ func File(set func(string) error) func(string) error {
 }
 
 // CheckFileName returns an *Error if value names no file, and looks like a key, a token or a certificate.
-// A wrong guess changes only the message, because the file could not have been opened anyway.
+// A wrong guess changes only the message, because the file could not have been opened anyway. A token that is very
+// short, or that consists of words, passes for a name.
 func CheckFileName(value string) error {
 	_, err := os.Lstat(value)
 	if err == nil || !looksLikeContent(strings.TrimSpace(value)) {
 		return nil
 	}
-	return &Error{Shown: "…", problem: "it needs the name of a file, but the value looks like a file's content, so it is not shown"}
+	return &Error{Shown: "…", problem: "it needs the name of a file, and no file has this name. The value is not shown, because it looks like a secret"}
 }
 
 // These patterns are compiled on each use, so that they do not slow the start of every command.
@@ -58,11 +60,11 @@ const (
 	// extension matches the end of a name such as node.pem or node.p12.
 	extension = `\.[a-z][a-z0-9]{1,4}$`
 	// readable matches a part of a name that a person has chosen, such as ClusterKey2, TLS, 2025 or k8s.
-	readable = `^(([A-Z]?[a-z]{2,})+\d*|[A-Z]*\d*|[a-z0-9]{1,4})$`
+	readable = `^(([A-Z]?[a-z]{2,})+\d*|[A-Z]{0,11}\d{0,8}|[a-z0-9]{1,4})$`
 )
 
 const (
-	// minTokenBytes is the shortest text that can be told from a name. A shorter token is printed.
+	// minTokenBytes is the shortest text that can be told from a name.
 	minTokenBytes = 12
 	// maxPartBytes is the longest text between two separators that counts as readable.
 	maxPartBytes = 23
@@ -72,10 +74,17 @@ func looksLikeContent(value string) bool {
 	if matches(fileSyntax, value) {
 		return true
 	}
-	if matches(pathStart, value) {
+	if matches(pathStart, value) || isInExistingDirectory(value) {
 		return false
 	}
 	return slices.ContainsFunc(strings.Fields(value), looksLikeToken)
+}
+
+// isInExistingDirectory reports whether path names a directory that exists, other than . or /, before its last part.
+func isInExistingDirectory(path string) bool {
+	dir := filepath.Dir(path)
+	_, err := os.Stat(dir)
+	return err == nil && dir != "." && dir != "/"
 }
 
 // looksLikeToken reports whether a word seems to be random text.

@@ -22,6 +22,7 @@ func TestContentIsRejected(t *testing.T) {
 		"token with a comment":    "alpha # for ci",
 		"PEM on one line":         "-----BEGIN PRIVATE KEY----- MC4C -----END PRIVATE KEY-----",
 		"hex":                     "9f86d081884c7d65",
+		"digits":                  "12345678901234567890",
 		"UUID":                    "3b241101-e2bb-4255-8caf-4136c566a962",
 		"password":                "Tr0ub4dor&3!x",
 		"base64 with slashes":     "k7Qp/2mXv9Ld/Rt4Wz8Nc1Hs",
@@ -44,6 +45,13 @@ func TestNameOfMissingFileIsAccepted(t *testing.T) {
 	} {
 		assert.NoError(t, CheckFileName(name), name)
 	}
+}
+
+func TestMissingFileInAnExistingDirectoryMayHaveAnyName(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.Mkdir("certs", 0o700))
+
+	assert.NoError(t, CheckFileName("certs/RootCAcert"))
 }
 
 func TestExistingFileMayHaveAnyName(t *testing.T) {
