@@ -40,35 +40,31 @@ func (e endpoint) retryImpatiently(method, path string) {
 	e.t.Cleanup(running.Wait)
 }
 
-// survivorOfThree stores the key x in a cluster of three, and then stops all nodes but one.
-func survivorOfThree(t *testing.T, wasLeader bool) endpoint {
+// survivorOfThree stores the key x in a cluster of three. It then makes the named node the leader, and freezes node2 and
+// node3, so that not even a closed connection tells node1 of the outage.
+func survivorOfThree(t *testing.T, leader string) endpoint {
 	c := dbdbtest.NewVirtual(t, 3, fewConnections)
 	survivor := firstNode(t, c)
 	survivor.ok("set", "x", "1")
-	if !wasLeader {
-		survivor.ok("transfer", "node2")
-	}
-	c.Nodes[2].Stop()
-	c.Nodes[1].Stop()
+	survivor.ok("transfer", leader)
+	c.Nodes[1].Freeze()
+	c.Nodes[2].Freeze()
 	return survivor
 }
 
 func TestOperatorReachesASurvivorDespiteImpatientClients(t *testing.T) {
-	tests := map[string]struct {
-		method, path string
-		wasLeader    bool
-	}{
-		"writes at the leader": {"PUT", "/v1/kv/x", true},
-		"writes":               {"PUT", "/v1/kv/x", false},
-		"reads":                {"GET", "/get?key=x", false},
-		"scans":                {"GET", "/v1/kv", false},
-		"renewals":             {"POST", "/v1/kv/x?renew=true", false},
-		"polls of a queue":     {"POST", "/v1/queue?key=x&waiter=w", false},
+	tests := map[string]struct{ method, path, leader string }{
+		"writes at the leader": {"PUT", "/v1/kv/x", "node1"},
+		"reads at the leader":  {"GET", "/get?key=x", "node1"},
+		"writes":               {"PUT", "/v1/kv/x", "node2"},
+		"scans":                {"GET", "/v1/kv", "node2"},
+		"renewals":             {"POST", "/v1/kv/x?renew=true", "node2"},
+		"polls of a queue":     {"POST", "/v1/queue?key=x&waiter=w", "node2"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				survivor := survivorOfThree(t, test.wasLeader)
+				survivor := survivorOfThree(t, test.leader)
 
 				survivor.retryImpatiently(test.method, test.path)
 
@@ -79,8 +75,11 @@ func TestOperatorReachesASurvivorDespiteImpatientClients(t *testing.T) {
 					assert.Contains(t, survivor.ok("export", "--stale"), `"key":"x"`)
 					assert.Less(t, time.Since(begin), 100*time.Millisecond)
 				}
-				_, status, _ := survivor.run("status")
-				assert.Contains(t, status, "node1")
+				begin := time.Now()
+				code, status, _ := survivor.run("status")
+				assert.Less(t, time.Since(begin), time.Second)
+				assert.Equal(t, exitFailure, code)
+				assert.Contains(t, status, "node1 reaches no other node")
 			})
 		})
 	}
