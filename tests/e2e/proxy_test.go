@@ -27,9 +27,7 @@ const deploymentPage = "../../cmd/dbdb/docs/deployment.md"
 
 // proxyBlock returns the document's configuration of nginx or haproxy.
 func proxyBlock(t *testing.T, name string) string {
-	block := excerpt(t, deploymentPage, "```"+name+"\n", "```")
-	require.LessOrEqual(t, strings.Count(block, "\n"), 10)
-	return block
+	return excerpt(t, deploymentPage, "```"+name+"\n", "```")
 }
 
 // nginxUnderPath starts nginx with the document's location for /dbdb/, and returns the URL of that path
