@@ -12,10 +12,11 @@ import (
 
 // These tests check what a campaign learns from the output of a child process that has crashed.
 
+// Prints without a newline precede the log line and the panic.
 func TestCrashOfASeedKeepsItsStackAndLog(t *testing.T) {
 	const output = `=== RUN
-time=1 msg=last
-panic: boom
+votestime=2000-01-01T00:00:01.000Z msg=last
+applying 30panic: boom
 
 goroutine 7:
 main.f()
@@ -28,14 +29,15 @@ main.f()
 		Guarantee: history.Stability,
 		Summary:   "panic: boom",
 		Stacks:    "goroutine 7:\nmain.f()",
-		Logs:      []string{"time=1 msg=last"},
+		Logs:      []string{"votestime=2000-01-01T00:00:01.000Z msg=last"},
 	}
 	assert.Equal(t, want, crash)
 }
 
 func TestDeadlockIsALackOfProgress(t *testing.T) {
-	crash := describeCrash("fatal error: deadlock: a goroutine has waited 5 s for a mutex\n", nil)
+	crash := describeCrash("fatal error: deadlock: a goroutine has waited 5 s for a mutex\n\ngoroutine 7:\n", nil)
 
+	assert.Contains(t, crash.Summary, "deadlock")
 	assert.Equal(t, verdict.NoProgress, crash.Kind)
 }
 
@@ -52,4 +54,13 @@ panic: boom
 
 	assert.Equal(t, []history.Violation{{Guarantee: history.Locks, Summary: "two holders"}}, r.Violations)
 	assert.Equal(t, "panic: boom\n", rest)
+}
+
+func TestMessageOfAChildSurvivesAPrintWithoutANewline(t *testing.T) {
+	output := "applying 30" + partMessage.format("fault:2")
+
+	parts, rest := partMessage.cut(output)
+
+	assert.Equal(t, []string{"fault:2"}, parts)
+	assert.Equal(t, "applying 30\n", rest)
 }

@@ -28,11 +28,10 @@ func describeCrash(output string, exit *os.ProcessState) history.Violation {
 		Summary:   "the run ended without a verdict: " + exit.String(),
 	}
 	// Go prints a line such as "panic: boom", and then the stacks. The nodes' logs come before that line.
-	if match := cluster.CrashLine.FindStringIndex(output); match != nil {
-		begin, end := match[0], match[1]
-		v.Summary = output[begin:end]
-		v.Stacks = strings.TrimSpace(output[end:])
-		output = output[:begin]
+	output, crash, stacks := verdict.CutCrash(output)
+	if crash != "" {
+		v.Summary = crash
+		v.Stacks = strings.TrimSpace(stacks)
 		if !deadlock.MatchString(v.Summary) {
 			v.Kind = verdict.WrongResult
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dbdb/tests/testkit"
+	"dbdb/tests/verdict"
 )
 
 // This file ends the real process of one node, and notices when a process ends in any other way than the suite expects.
@@ -66,12 +67,10 @@ func (n *processNode) awaitExit(cmd *exec.Cmd) {
 
 // exitReason returns the first line of a crash in the log, or else the last line of the log.
 func exitReason(log string) string {
-	var reason string
-	for line := range strings.Lines(log) {
-		reason = line
-		if CrashLine.MatchString(line) {
-			break
-		}
+	_, crash, _ := verdict.CutCrash(log)
+	if crash != "" {
+		return crash
 	}
-	return strings.TrimSpace(reason)
+	log = strings.TrimSpace(log)
+	return log[strings.LastIndex(log, "\n")+1:]
 }

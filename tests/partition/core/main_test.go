@@ -31,6 +31,11 @@ func stageThatFinds(t *testing.T, kind verdict.Kind) stage {
 // stageThatFails returns a stage that prints a line and fails, without submitting a tally.
 func stageThatFails(line string) stage { return stage{command: command("echo " + line + "; false")} }
 
+// stageThatCrashes prints a line, and then a stack as Go does.
+func stageThatCrashes(line string) stage {
+	return stageThatFails(line + "; echo; echo goroutine 7")
+}
+
 // savedBy runs the stages, and returns the tallies that they leave for the partition suite.
 func savedBy(t *testing.T, stages ...stage) []verdict.Tally {
 	path := filepath.Join(t.TempDir(), "bin", "core.json")
@@ -80,10 +85,11 @@ func TestStageThatCrashesHasAKind(t *testing.T) {
 		"fatal error: stack overflow":          verdict.WrongResult,
 		"panic: wrong result: Election Safety": verdict.WrongResult,
 		"panic: no progress: Recovery in time": verdict.NoProgress,
+		"ok so farpanic: after a Printf":       verdict.WrongResult,
 	}
 	for crash, want := range kindOfCrash {
 		for _, isOrdinary := range []bool{false, true} {
-			s := stageThatFails(crash)
+			s := stageThatCrashes(crash)
 			s.isOrdinaryTests = isOrdinary
 
 			tally, err := s.run()
@@ -95,7 +101,7 @@ func TestStageThatCrashesHasAKind(t *testing.T) {
 }
 
 func TestStageThatHangsEndsTheRunWithoutProgress(t *testing.T) {
-	stages := []stage{stageThatFails("panic: test timed out after 10m0s"), stageThatFails("this stage must not run")}
+	stages := []stage{stageThatCrashes("panic: test timed out after 10m0s"), stageThatFails("this stage must not run")}
 	var out strings.Builder
 
 	err := runAll(&out, stages, noFile)

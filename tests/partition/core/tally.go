@@ -33,7 +33,7 @@ func (s stage) run() (verdict.Tally, error) {
 		tally = submitted[0] // A stage submits one tally.
 	}
 	hasFailed := commandErr != nil
-	crash := crashLine.FindString(output)
+	_, crash, _ := verdict.CutCrash(output)
 	if hasFailed && crash != "" {
 		s.addCrash(&tally, crash)
 	}
@@ -52,9 +52,6 @@ func (s stage) run() (verdict.Tally, error) {
 	tally.Evidence = output
 	return tally, nil
 }
-
-// crashLine matches the line with which Go ends a test's process, as after an endless recursion or an endless loop.
-var crashLine = regexp.MustCompile(`(?m)^(panic|fatal error): .*`)
 
 // addCrash adds the finding that a stage could not submit, because its process has ended.
 func (s stage) addCrash(tally *verdict.Tally, crash string) {
@@ -78,5 +75,7 @@ func (c command) run(variables ...string) (output string, err error) {
 	shell := exec.Command("sh", "-c", string(c))
 	shell.Env = append(shell.Environ(), variables...)
 	printed, err := shell.CombinedOutput()
-	return statusLine.ReplaceAllString(string(printed), ""), err
+	// The line of a crash must stay, even if a print without a newline makes it begin like a status line.
+	before, crash, after := verdict.CutCrash(string(printed))
+	return statusLine.ReplaceAllString(before, "") + crash + statusLine.ReplaceAllString(after, ""), err
 }

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"dbdb/tests/partition/cluster"
 	"dbdb/tests/partition/history"
+	"dbdb/tests/verdict"
 )
 
 // This file selects the log lines that the report shows with a violation.
@@ -26,12 +26,14 @@ func (e *Env) logsAround(v *history.Violation) (excerpt []string) {
 	from, to := excerptPeriod(v)
 	for node := range e.Size {
 		var at time.Duration // A line without a timestamp inherits the time of the previous line.
-		for line := range strings.Lines(e.backend.Log(node)) {
+		log := e.backend.Log(node)
+		_, crash, _ := verdict.CutCrash(log)
+		for line := range strings.Lines(log) {
 			logged, text, hasTime := e.cutTimestamp(line)
 			switch {
 			case hasTime:
 				at = logged
-			case cluster.CrashLine.MatchString(line):
+			case crash != "" && strings.Contains(line, crash):
 				// A crash has no timestamp, and the previous line may be so old that the excerpt would omit the crash.
 				at = v.At
 			}

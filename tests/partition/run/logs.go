@@ -89,7 +89,7 @@ func (e *Env) cutTimestamp(line string) (at time.Duration, rest string, ok bool)
 	if match == nil {
 		return 0, line, false
 	}
-	prefix, timestamp := match[0], match[1]
+	field, timestamp := match[0], match[1]
 	logged, _ := time.Parse(time.RFC3339Nano, timestamp) // Package slog always writes this format.
-	return logged.Sub(e.begin), line[len(prefix):], true
+	return logged.Sub(e.begin), strings.Replace(line, field, "", 1), true
 }

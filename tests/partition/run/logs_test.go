@@ -43,7 +43,7 @@ func TestLoggedErrorHasItsOwnTimeAndPrecedesItsConsequence(t *testing.T) {
 	r, log := newUnstartedRun(t)
 	r.result.Add(history.Violation{Guarantee: history.Progress, At: consequenceTime})
 	timestamp := r.begin.Add(errorTime).Format(time.RFC3339Nano)
-	fmt.Fprintf(log, "time=%s level=ERROR msg=lost\n", timestamp)
+	fmt.Fprintf(log, "a print without a newline;time=%s level=ERROR msg=lost\n", timestamp)
 
 	r.checkWholeLogs()
 	r.result.PutGravestFirst()

@@ -14,6 +14,7 @@ import (
 
 	"dbdb/tests/study/learn/rig"
 	"dbdb/tests/testkit/gotool"
+	"dbdb/tests/verdict"
 )
 
 // maxRun limits a run in case the runner's watchdog fails. The watchdog fires much sooner, and names the step.
@@ -78,22 +79,18 @@ func (j *Judge) runOnce(job rig.Job) (*rig.Finding, error) {
 		return nil, gotool.StartFault(j.dir, exitErr)
 	}
 
-	verdict, err := os.ReadFile(verdictFile)
-	if err != nil || len(verdict) == 0 {
+	encodedFinding, err := os.ReadFile(verdictFile)
+	if err != nil || len(encodedFinding) == 0 {
 		printed, _ := os.ReadFile(output.Name()) // Without the output, the exit status must explain the crash.
 		return nil, gotool.Unexplained{Err: &crash{output: string(printed), exitErr: exitErr}}
 	}
 	var finding *rig.Finding
-	err = json.Unmarshal(verdict, &finding)
+	err = json.Unmarshal(encodedFinding, &finding)
 	return finding, err
 }
 
-var (
-	crashLine = regexp.MustCompile(`(?m)^(?:panic|fatal error): .*`)
-
-	// replayLine matches the rig.ReplayCommand that the runner prints before each seed.
-	replayLine = regexp.MustCompile(`^go test .*`)
-)
+// replayLine matches the rig.ReplayCommand that the runner prints before each seed.
+var replayLine = regexp.MustCompile(`^go test .*`)
 
 // crash is the error of a runner that has ended without a verdict.
 type crash struct {
@@ -105,7 +102,8 @@ func (c *crash) Unwrap() error { return c.exitErr }
 
 func (c *crash) Error() string {
 	var why string
-	switch line := crashLine.FindString(c.output); {
+	_, line, _ := verdict.CutCrash(c.output)
+	switch {
 	case line != "":
 		why = line
 	case c.exitErr != nil:
