@@ -55,6 +55,20 @@ func TestPlayWithoutARule(t *testing.T) {
 	assert.EqualError(t, err, `there is no mutant "no-such-mutant"`)
 }
 
+func TestPrintInACoreLeavesItsFilmIntact(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds the core")
+	}
+	t.Chdir("../../..")
+	// The print is in the core's main package, so that the test need not compile package raft again.
+	const source = `package main; import "fmt"; func init() { fmt.Print("hello") }`
+	core := buildWithFiles(t, map[string]string{"tests/study/playground/core/print.go": source})
+
+	film := filmOn(t, core, shippedCore, selectorOf(shippedCore), "cluster 3")
+
+	assert.True(t, json.Valid(film), "the output begins with %.20q", film)
+}
+
 // The stub for go prints its arguments, and fails, so that they appear in the error.
 func TestOnlyTheSitesCoresHaveOtherFlagsThanThePlayground(t *testing.T) {
 	t.Chdir("../../..")

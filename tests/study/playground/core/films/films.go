@@ -1,0 +1,12 @@
+// Package films reserves the standard output of a core for its films, which a print in package raft would corrupt.
+// Prints go to the standard error instead.
+//
+// This package must import only os. Go then initializes it before fmt, so even a print in an init function is safe.
+package films
+
+import "os"
+
+// Output is the original standard output.
+var Output = os.Stdout
+
+func init() { os.Stdout = os.Stderr }
