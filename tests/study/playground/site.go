@@ -67,6 +67,10 @@ func writeFilms(dir string, changes []change) error {
 
 // copySources copies the Go files that the code pane shows, and the JavaScript that loads the cores.
 func copySources(dir string) error {
+	// In a module of their own, the copies are no package of dbdb, so go test ./... ignores them.
+	if err := write([]byte("module site\n"), dir, "go.mod"); err != nil {
+		return err
+	}
 	for path, file := range shippedSources(snapshotSources()) {
 		if err := write(file.Data, dir, path); err != nil {
 			return err

@@ -4,6 +4,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -73,6 +74,19 @@ func TestSite(t *testing.T) {
 			assert.Less(t, click, 2*time.Second)
 		}
 	})
+}
+
+func TestSiteAddsNoPackageToTheModuleAroundIt(t *testing.T) {
+	t.Chdir("../../..")
+	module := t.TempDir()
+	require.NoError(t, write([]byte("module around\n"), module, "go.mod"))
+
+	require.NoError(t, copySources(filepath.Join(module, "site")))
+
+	packages, err := exec.Command("go", "list", "-C", module, "-e", "-find", "./...").Output()
+	require.NoError(t, err)
+	assert.Empty(t, string(packages))
+	assert.FileExists(t, filepath.Join(module, "site/raft/rules.go"), "the code pane fetches this file")
 }
 
 func playAll(t *testing.T, server, site string) {
