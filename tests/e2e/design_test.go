@@ -16,7 +16,7 @@ func TestExamplesOfTheDatabasesDesign(t *testing.T) {
 	needsProgram(t, "curl")
 	const page = "../../kvstore/DESIGN.md"
 	r := newReader(t)
-	start := shellBlock.FindStringSubmatch(section(t, page, "From a log to a database"))[1]
+	start := scripts(t, page, "From a log to a database")[0]
 	r.startNode(strings.TrimSpace(start)).ready()
 
 	for _, heading := range []string{"Keys and transactions", "Idempotency keys", "Expiry"} {

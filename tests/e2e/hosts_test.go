@@ -32,11 +32,11 @@ func newReaderWithHosts(t *testing.T) *reader {
 // followOnThreeHosts starts a section's node on each host, and types its other commands on host1.
 func (r *reader) followOnThreeHosts(steps examples) {
 	r.t.Helper()
-	r.follow(steps.upTo("dbdb --node-id").on("host1")...)
-	start := steps.with("--node-id")
+	r.follow(steps.upTo(r.t, "dbdb --node-id").on("host1")...)
+	start := steps.matching(r.t, "--node-id")
 	r.follow(start.on("host2")...)
 	r.follow(start.on("host3")...)
-	r.follow(steps.after("dbdb --node-id").on("host1")...)
+	r.follow(steps.after(r.t, "dbdb --node-id").on("host1")...)
 }
 
 func bootstrapThreeHosts(t *testing.T) *reader {
@@ -93,9 +93,9 @@ func TestScopedTokenOfTheManual(t *testing.T) {
 	r.run("dbdb key > tokens")
 	steps := shellExamples(t, securityPage, "Scoped tokens")
 
-	r.follow(steps.upTo("cp")...)
+	r.follow(steps.upTo(t, "cp")...)
 	r.startNode(usualNode1 + " --token-file tokens")
-	r.follow(steps.after("cp")...)
+	r.follow(steps.after(t, "cp")...)
 }
 
 func TestNodeWithoutBindRefusesOtherAddresses(t *testing.T) {

@@ -12,16 +12,15 @@ import (
 
 func TestLogExampleOfTheManual(t *testing.T) {
 	t.Parallel()
-	example := excerpt(t, "../../cmd/dbdb/README.md", "## Read a node's log\n", "\n```\n") + "\n"
-	commands := regexp.MustCompile(`(?m)^\$ (.*)\n`)
-	_, example, _ = strings.Cut(example, "```console\n")
 	s := startSingleNode(t)
-	var shown string
-	for _, line := range commands.FindAllStringSubmatch(example, -1) {
-		shown += line[0] + onTerminal(t, s, line[1])
-	}
 	clusterID := regexp.MustCompile(`[0-9a-f]{32}`)
-	assert.Equal(t, clusterID.ReplaceAllString(example, "ID"), clusterID.ReplaceAllString(shown, "ID"))
+	for _, c := range shellExamples(t, "../../cmd/dbdb/README.md", "Read a node's log") {
+		cmd := s.script(c.line)
+		want := clusterID.ReplaceAllString(c.want, "ID")
+		output := clusterID.ReplaceAllString(screenOf(t, cmd), "ID")
+		assert.Equal(t, want, output, "%s: %s", c.place, c.line)
+		requireExitCode(t, c, cmd)
+	}
 }
 
 func TestLogExamplesInTheHelp(t *testing.T) {

@@ -14,9 +14,14 @@ const recipesPage = "../../cmd/dbdb/docs/recipes.md"
 func TestKeyOfTheREADMESurvivesItsLeader(t *testing.T) {
 	t.Parallel()
 	r := newReader(t)
-	r.startCluster()
+	_, node2, node3 := r.startCluster()
+	steps := examplesAround(t, readme, "kill -9").replace("./bin/dbdb", "dbdb")
 
-	r.follow(shellExamples(t, "../../README.md", "Kill the leader").replace("./bin/dbdb", "dbdb")...)
+	r.follow(steps.upTo(t, "dbdb get")...)
+
+	// Either survivor may have won the election, so the page may show either.
+	winner := "Leader: " + leaderOf(t, []*server{node2, node3}).name
+	r.follow(steps.after(t, "dbdb get").replace("Leader: node2", winner, "Leader: node3", winner)...)
 }
 
 // The page shows node1 as the leader, so this test needs a stable leader, and runs alone.
@@ -42,7 +47,7 @@ func TestFencingTokenRejectsAHolderThatHasPaused(t *testing.T) {
 	needsProgram(t, "jq")
 	r := newReader(t)
 	r.startNode(usualNode1).ready()
-	job := shellBlock.FindStringSubmatch(section(t, recipesPage, "Fencing tokens"))[1]
+	job := scripts(t, recipesPage, "Fencing tokens")[0]
 	testkit.WriteFile(t, filepath.Join(r.dir, "report.sh"), r.withFreePorts(job))
 
 	r.follow(shellExamples(t, recipesPage, "Fencing tokens").replace("--ttl 10s", "--ttl 4s")...)

@@ -1,11 +1,13 @@
 package e2e
 
 import (
+	"cmp"
 	"net/http"
 	"net/http/httptest"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 
 	"dbdb/tests/testkit"
@@ -22,7 +24,6 @@ var (
 	// These recipes run until they are stopped. The registration script has its own tests.
 	runsForever = regexp.MustCompile(`exec \./server|status --watch|make playground`)
 
-	prompt      = regexp.MustCompile(`(?m)^\$ |^\{".*`) // or the output under a prompt
 	pathToDbdb  = regexp.MustCompile(`(\./bin/|docker-compose exec .*? /|kubectl exec .*? -- )dbdb`)
 	nodeAddress = regexp.MustCompile(`\w+:822\d`)
 )
@@ -40,13 +41,22 @@ func shellRecipes(t *testing.T) (recipes []string) {
 			for _, kind := range []*regexp.Regexp{shellBlock, inlineRecipe, pipelineAtPrompt} {
 				for _, match := range kind.FindAllStringSubmatch(text, -1) {
 					if sendsRequest.MatchString(match[1]) && !runsForever.MatchString(match[1]) {
-						recipes = append(recipes, prompt.ReplaceAllString(match[1], ""))
+						recipes = append(recipes, withoutOutput(match[1]))
 					}
 				}
 			}
 		}
 	}
 	return recipes
+}
+
+// withoutOutput returns the commands of a block that has prompts. Any other block is a script already.
+func withoutOutput(block string) string {
+	var script strings.Builder
+	for _, c := range commandsIn(block, "") {
+		script.WriteString(c.line + "\n")
+	}
+	return cmp.Or(script.String(), block)
 }
 
 // The recipes run without set -e and pipefail, as in a reader's shell.
@@ -83,8 +93,8 @@ func TestBackupWithCurlFailsAtASignInRedirect(t *testing.T) {
 	needsProgram(t, "curl")
 	proxy := httptest.NewServer(http.RedirectHandler("/sign-in", http.StatusFound))
 	defer proxy.Close()
-	recipe := regexp.MustCompile("`(curl [^`]*all.jsonl)`").FindStringSubmatch(readFile(t, "../../cmd/dbdb/docs/backup.md"))
-	require.NotNil(t, recipe)
+	recipe := regexp.MustCompile("`(curl [^`]*all.jsonl)`").FindStringSubmatch(readFile(t, backupPage))
+	require.NotNil(t, recipe, "%s has no curl that writes all.jsonl", backupPage)
 	cmd := exec.Command("bash", "-c", nodeAddress.ReplaceAllString(recipe[1], proxy.Listener.Addr().String()))
 	cmd.Dir = t.TempDir()
 

@@ -58,7 +58,7 @@ func (o operator) recoverNode2() {
 
 // startRecoveredNode follows step 6, but for its look at the files of step 1.
 func (o operator) startRecoveredNode() {
-	o.follow(o.section("6. Start the recovered node").upTo("dbdb export")...)
+	o.follow(o.section("6. Start the recovered node").upTo(o.t, "dbdb export")...)
 }
 
 // importMissedWrites imports node1.jsonl into a cluster to which clients have written.
@@ -66,10 +66,10 @@ func (o operator) importMissedWrites() {
 	needsProgram(o.t, "jq")
 	o.follow(o.section("Import the missed writes")...)
 	steps := o.section("After clients have written")
-	o.follow(steps.upTo("sed")...)
+	o.follow(steps.upTo(o.t, "sed")...)
 	listDifferences := shellExamples(o.t, backupPage, "Restore changed keys")[0]
 	o.run(strings.Replace(listDifferences.line, "all.jsonl", "missed.jsonl", 1))
-	o.follow(steps.after("sed")...)
+	o.follow(steps.after(o.t, "sed")...)
 }
 
 // assertKeys checks that the three nodes are one cluster, which has these keys.
@@ -132,7 +132,7 @@ func TestRecoveryOfTheWrongSurvivor(t *testing.T) {
 	o.recoverNode2()
 
 	o.follow(o.section("A lost node returns")...)
-	o.nodes["8229"].stop()
+	o.nodeOn("8229").stop()
 	o.follow(o.section("5. Set the other nodes' data aside")...)
 	o.startRecoveredNode()
 	o.follow(o.section("Import the missed writes")...)
@@ -160,10 +160,10 @@ func TestLostNodeReturnsAfterARecovery(t *testing.T) {
 
 	o.node1.stop()
 	o.follow(o.section("A lost node returns")...)
-	o.nodes["8229"].stop()
+	o.nodeOn("8229").stop()
 	o.importMissedWrites()
 	o.run("mv data/node1 data/node1.old")
-	o.follow(o.section("7. Let the other nodes join").with("--node-id node1")...)
+	o.follow(o.section("7. Let the other nodes join").matching(t, "--node-id node1")...)
 
 	o.assertKeys("user/3=Edsger user/4=Barbara")
 }

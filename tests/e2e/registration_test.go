@@ -32,7 +32,7 @@ func register(t *testing.T, s *server, ttl string) *registration {
 	needsProgram(t, "curl")
 	text := readFile(t, recipesPage)
 	script := regexp.MustCompile(`(?ms)^#!/bin/bash$.*?^exec ./server$`).FindString(text)
-	require.NotEmpty(t, script)
+	require.NotEmpty(t, script, "%s has no script that ends with exec ./server", recipesPage)
 	nodes := newSingleNode(t).address() + "," + s.address()
 	script = strings.NewReplacer("host1:8221,host2:8221,host3:8221", nodes, "--ttl 10s", "--ttl "+ttl).Replace(script)
 	s.writeScript("server", "#!/bin/sh\nexec sleep 600\n")

@@ -27,7 +27,7 @@ func TestRestoreOfDeletedKeysKeepsLaterWrites(t *testing.T) {
 	r, node1 := newBackedUpNode(t)
 	r.run("dbdb del user/2; dbdb set user/1 Lovelace; dbdb set user/3 Edsger")
 
-	r.follow(shellExamples(t, backupPage, "Restore deleted keys").upTo("dbdb import")...)
+	r.follow(shellExamples(t, backupPage, "Restore deleted keys").upTo(t, "dbdb import")...)
 
 	assert.Equal(t, "user/1=Lovelace user/2=Grace user/3=Edsger", r.keys(node1))
 }
@@ -38,7 +38,7 @@ func TestRestoreOfOnePrefixLeavesOtherKeysDeleted(t *testing.T) {
 	r, node1 := newBackedUpNode(t)
 	r.run(`dbdb set other '{"key":"user/9","since":1}'; dbdb export --to all.jsonl; dbdb del other; dbdb del user/2`)
 
-	r.follow(shellExamples(t, backupPage, "Restore deleted keys").after("dbdb import")...)
+	r.follow(shellExamples(t, backupPage, "Restore deleted keys").after(t, "dbdb import")...)
 
 	assert.Equal(t, "user/1=Ada user/2=Grace", r.keys(node1))
 }
@@ -76,7 +76,7 @@ func TestCopyToAnotherPrefixIsExact(t *testing.T) {
 	node1 := r.startNode(usualNode1)
 	r.run("dbdb set prod/mode fast; dbdb set staging/mode slow; dbdb set staging/old 1")
 
-	r.run(shellBlock.FindStringSubmatch(section(t, backupPage, "Copy keys"))[1])
+	r.run(scripts(t, backupPage, "Copy keys")[0])
 
 	assert.Equal(t, "prod/mode=fast staging/mode=fast", r.keys(node1))
 }
@@ -86,9 +86,9 @@ func restoreIntoNewCluster(r *reader, steps examples, whileEmpty func()) {
 	for _, s := range r.nodes {
 		s.loseData()
 	}
-	r.follow(steps.upTo("dbdb status")...)
+	r.follow(steps.upTo(r.t, "dbdb status")...)
 	whileEmpty()
-	r.follow(steps.after("dbdb status")...)
+	r.follow(steps.after(r.t, "dbdb status")...)
 	for _, s := range r.nodes {
 		s.stop()
 	}

@@ -1,12 +1,17 @@
 package e2e
 
 import (
+	"cmp"
+	"fmt"
+	"os/exec"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // This file decides whether a command has printed what a page shows.
@@ -15,6 +20,10 @@ var (
 	columnGap = regexp.MustCompile(` {2,}|\t`)
 	// measurement matches an index or a latency. A dash stands for one that is not known.
 	measurement = regexp.MustCompile(`^(\d+|[\d.]+(µs|ms|s)|-)$`)
+	// logIndex matches an index of the log. A fencing token is such an index.
+	logIndex = regexp.MustCompile(`\b((?:index|entry|token)(?:":| ))(\d+)`)
+	// finalError matches an output that ends with an error. Earlier lines with that prefix only report progress.
+	finalError = regexp.MustCompile(`(?m)^(dbdb|curl): .*\n\z`)
 
 	// varying matches what differs between two runs of the same commands.
 	varying = []struct {
@@ -22,10 +31,9 @@ var (
 		placeholder string
 	}{
 		{regexp.MustCompile(`\b[0-9a-f]{4}…`), "<ID>"},
-		{regexp.MustCompile(`\b(index|term|entry|token)(":| )\d+`), "$1$2<N>"},
+		{regexp.MustCompile(`\bterm(":| )\d+`), "term$1<N>"},
 		{regexp.MustCompile(`\b([0-9a-f]{8}(-\d+)?|[0-9a-f]{12}|[0-9a-f]{32})\b`), "<ID>"},
 		{regexp.MustCompile(`\b\d\d:\d\d:\d\d\b`), "<time>"},
-		{regexp.MustCompile(`^Leader: \w+`), "Leader: <name>"},
 		{regexp.MustCompile(`LAST \d+ SECONDS?|[─━╌×][─━╌× ]*`), "<timeline>"},
 	}
 )
@@ -49,24 +57,72 @@ func normalize(output string) string {
 	return lines.String()
 }
 
-// isShownAs reports whether a page's text shows this output. In that text, an ellipsis stands for any part of a line.
-// An ellipsis on a line of its own stands for any number of lines.
-func isShownAs(output, shown string) bool {
+// patternOf matches the normalized outputs that a page's text shows, and captures their indexes. In that text, an
+// ellipsis stands for any part of a line. An ellipsis on a line of its own stands for any number of lines.
+func patternOf(shown string) *regexp.Regexp {
 	pattern := `\A`
 	for line := range strings.Lines(normalize(shown)) {
 		if line == "…\n" {
-			pattern += `(.*\n)*`
+			pattern += `(?:.*\n)*`
 		} else {
-			pattern += strings.ReplaceAll(regexp.QuoteMeta(line), "…", ".*")
+			withCaptures := logIndex.ReplaceAllString(regexp.QuoteMeta(line), `${1}(\d+)`)
+			pattern += strings.ReplaceAll(withCaptures, "…", ".*")
 		}
 	}
-	return regexp.MustCompile(pattern + `\z`).MatchString(normalize(output))
+	return regexp.MustCompile(pattern + `\z`)
+}
+
+// isShownAs reports whether a page's text shows this output.
+func isShownAs(output, shown string) bool { return patternOf(shown).MatchString(normalize(output)) }
+
+// shownIndex is an index on a page, and the index that the real command has printed in its place.
+type shownIndex struct{ shown, printed uint64 }
+
+// firstIndexFromAClock is below any index that a recovery takes from the clock. Such an index tells when the recovery
+// took place, and the tests follow the sections of a page in more than one order.
+const firstIndexFromAClock = 1e15
+
+// shownIndexes pairs the indexes of a page's text with those of an output. The text must show that output.
+func shownIndexes(output, shown string) (indexes []shownIndex) {
+	printed := patternOf(shown).FindStringSubmatch(normalize(output))[1:]
+	for k, match := range logIndex.FindAllStringSubmatch(normalize(shown), -1) {
+		var index shownIndex
+		index.shown, _ = strconv.ParseUint(match[2], 10, 64) // Both patterns capture only digits.
+		index.printed, _ = strconv.ParseUint(printed[k], 10, 64)
+		if index.shown < firstIndexFromAClock {
+			indexes = append(indexes, index)
+		}
+	}
+	return indexes
+}
+
+// checkOrder returns an error unless any two indexes compare on the page as they do in the real run.
+func checkOrder(indexes []shownIndex) error {
+	for k, a := range indexes {
+		for _, b := range indexes[k+1:] {
+			if cmp.Compare(a.shown, b.shown) != cmp.Compare(a.printed, b.printed) {
+				return fmt.Errorf("the page shows %d and then %d, but the run has %d and then %d", a.shown, b.shown, a.printed, b.printed)
+			}
+		}
+	}
+	return nil
 }
 
 func requireShown(t *testing.T, c command, output string) {
 	t.Helper()
 	if !isShownAs(output, c.want) {
-		t.Fatalf("$ %s\nprinted:\n%s\nbut the page shows:\n%s", c.line, output, c.want)
+		t.Fatalf("%s:\n$ %s\nprinted:\n%s\nbut the page shows:\n%s", c.place, c.line, output, c.want)
+	}
+}
+
+// requireExitCode requires that a command has failed if the page shows an error, and has succeeded otherwise.
+func requireExitCode(t *testing.T, c command, cmd *exec.Cmd) {
+	t.Helper()
+	code := cmd.ProcessState.ExitCode()
+	if finalError.MatchString(c.want) {
+		require.NotZero(t, code, "%s shows an error for %s", c.place, c.line)
+	} else {
+		require.Zero(t, code, "%s shows no error for %s", c.place, c.line)
 	}
 }
 
@@ -105,6 +161,7 @@ func TestShownOutputMustHaveTheSameWordsAndCounts(t *testing.T) {
 		"23\n":                     "24\n",
 		"node1  leader  9\n":       "node1  follower  9\n",
 		"node1  9  -\n":            "node1  9\n",
+		"Leader: node1\n":          "Leader: node2\n",
 		"node1  voter\n":           "node2  voter\n",
 		"old cluster: 3f2a…\n":     "old cluster: unknown\n",
 		"The node is cut off. …\n": "The node is cut off. Start node1.\nA second line\n",
@@ -114,5 +171,18 @@ func TestShownOutputMustHaveTheSameWordsAndCounts(t *testing.T) {
 		"Ada\n":                    "",
 	} {
 		assert.False(t, isShownAs(output, shown), shown)
+	}
+}
+
+func TestShownIndexesMustBeInTheOrderOfTheRun(t *testing.T) {
+	const output = "B has token 7\nA has token 5\n"
+	for shown, isTrue := range map[string]bool{
+		"B has token 12\nA has token 10\n": true,
+		"B has token 10\nA has token 10\n": false,
+		"B has token 3\nA has token 10\n":  false,
+	} {
+		err := checkOrder(shownIndexes(output, shown))
+
+		assert.Equal(t, isTrue, err == nil, shown)
 	}
 }

@@ -14,13 +14,14 @@ import (
 // This file tests the hands-on section of the tour.
 
 func TestToursCommandsInstallASnapshot(t *testing.T) {
-	section := excerpt(t, "../../raft/TOUR.md", "# Try it: install a snapshot\n", "\n#")
-	blocks := shellBlock.FindAllStringSubmatch(section, -1)
-	require.Len(t, blocks, 4)
-	start, write, restart, inspect := blocks[0][1], blocks[1][1], blocks[2][1], blocks[3][1]
+	needsFastMachine(t)
+	const page = "../../raft/TOUR.md"
+	blocks := scripts(t, page, "Try it: install a snapshot")
+	require.Len(t, blocks, 4, page)
+	start, write, restart, inspect := blocks[0], blocks[1], blocks[2], blocks[3]
 	setting := find(t, `^(\w+=\w+) make run\n$`, start)[0]
 	variable, size, _ := strings.Cut(setting, "=")
-	require.Equal(t, "make run\n", restart)
+	require.Equal(t, "make run\n", restart, page)
 	u := newUser(t)
 	typeIn := func(lines string) string {
 		return mustRun(t, u.command("bash", "-e", "-c", strings.ReplaceAll(lines, "./bin/dbdb", binary)))

@@ -48,7 +48,12 @@ func (c *composition) restore() {
 	c.runScript(c.defineSetAside() + setAllAside)
 	c.runScript(startEmpty)
 	status := shellExamples(c.t, deploymentPage, "Restore with Compose")[0]
-	awaitShown(c.t, status, func() string { return screenOf(c.t, c.script(status.line)) })
+	var cmd *exec.Cmd
+	awaitShown(c.t, status, func() string {
+		cmd = c.script(status.line)
+		return screenOf(c.t, cmd)
+	})
+	requireExitCode(c.t, status, cmd)
 	app.awaitDenial()
 	c.runScript(importBackup)
 	awaitVoters(c.servers)
@@ -81,12 +86,10 @@ func (c *composition) recover() {
 }
 
 // blocks returns the scripts of a section of the manual, which must have this many.
-func (c *composition) blocks(heading string, count int) (scripts []string) {
-	for _, match := range shellBlock.FindAllStringSubmatch(section(c.t, deploymentPage, heading), -1) {
-		scripts = append(scripts, match[1])
-	}
-	require.Len(c.t, scripts, count, heading)
-	return scripts
+func (c *composition) blocks(heading string, count int) []string {
+	all := scripts(c.t, deploymentPage, heading)
+	require.Len(c.t, all, count, "%s, section %q", deploymentPage, heading)
+	return all
 }
 
 func (c *composition) defineSetAside() string { return c.blocks("Set a volume aside", 1)[0] }
@@ -127,7 +130,7 @@ func TestDockerCompose(t *testing.T) {
 	c.up()
 	_, curls := walkthrough(t)
 	for k, s := range c.servers {
-		runCurls(t, curls, map[string]int{"8221": s.httpPort, "8222": c.servers[(k+1)%3].httpPort})
+		runCurls(t, curls.matching(t, basicCurl), map[string]int{"8221": s.httpPort, "8222": c.servers[(k+1)%3].httpPort})
 	}
 	kept := func(value string) {
 		for _, s := range c.servers {
