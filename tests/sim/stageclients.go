@@ -28,7 +28,7 @@ type ClientState struct {
 	// IsRetried is set once the client has sent the request again, and so no longer waits for this
 	// answer.
 	IsRetried bool `json:"retried,omitempty"`
-	// Harm says how the client's result was wrong, if it was. Only JudgedClients sets it.
+	// Harm says how the client's result was wrong, if it was. Only JudgedClients and HarmedClients set it.
 	Harm Harm `json:"harm,omitempty"`
 }
 

@@ -8,18 +8,39 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// This file lets a script continue after a failed check, and then judges the servers only by what they
-// tell their clients. The playground uses it to show what harm a client suffers if a rule of Raft is
-// changed.
+// This file finds the clients that a broken rule of Raft has harmed, for the playground. A puzzle ends at
+// its failed check. An experiment continues, and then judges the servers only by what they tell their
+// clients.
 
 // Harm says how a client was given a wrong result. The web UI uses the same strings.
 type Harm string
 
-// A lost write causes both kinds of harm, because only a read can reveal the loss.
+// In an experiment, a lost write causes the first two kinds of harm, because only a read reveals the loss.
 const (
 	WrongRead   Harm = "wrong read"   // No order of the requests explains the value that the read returned.
 	MissedWrite Harm = "missed write" // The write was acknowledged before a wrong read began.
+	LostWrite   Harm = "lost write"   // The write was acknowledged, but a server that must have it lacks it.
 )
+
+// HarmedClients is like Clients, but also marks the clients that the failed check concerns, if one has failed.
+func (s *Stage) HarmedClients() []ClientState {
+	if s.failure != nil && s.failure.Check == string(noStaleRead) {
+		return s.JudgedClients()
+	}
+	states := s.Clients()
+	loss := s.w.checker.loss
+	if loss == nil {
+		return states
+	}
+	for k, c := range s.clients {
+		acknowledgement := c.op.rawResult
+		if acknowledgement != nil && acknowledgement.Index >= loss.from {
+			states[k].Harm = LostWrite
+			states[k].Detail = "but " + string(loss.server.id) + " lacks it"
+		}
+	}
+	return states
+}
 
 // StopChecks turns off the checks of the servers' state, so that a script can continue through a
 // violation. The checker then learns of no more commits, so a restart, or a snapshot beyond the known
