@@ -15,16 +15,23 @@ import (
 // Draw plays a script and draws it. The final logs and the failed check, if any, follow the diagram. With
 // recovery, all faults end after the script, and the cluster must become available again.
 func (s Script) Draw(withRecovery bool) (diagram string, f *sim.Failure) {
-	return s.draw(&Player{}, withRecovery)
+	return s.draw(&Player{}, withRecovery, maxRowsOfALesson)
 }
 
 // DrawLanes is like Draw with recovery. If promisesOnly is set, it skips the checks of rules inside a server
 // (see Player.PromisesOnly).
 func (s Script) DrawLanes(promisesOnly bool) (diagram string, f *sim.Failure) {
-	return s.draw(&Player{PromisesOnly: promisesOnly}, WithRecovery)
+	return s.draw(&Player{PromisesOnly: promisesOnly}, WithRecovery, maxRowsOfALesson)
 }
 
-func (s Script) draw(p *Player, withRecovery bool) (diagram string, f *sim.Failure) {
+// These constants limit the rows of one step, because servers with a bug may never stop sending. A lesson may
+// have a long step on purpose, while a counterexample must fit on a few screens.
+const (
+	maxRowsOfALesson         = 400
+	maxRowsOfACounterexample = 50
+)
+
+func (s Script) draw(p *Player, withRecovery bool, maxRows int) (diagram string, f *sim.Failure) {
 	if !s.startsWithCluster() {
 		return noCluster + "\n", nil
 	}
@@ -44,11 +51,13 @@ func (s Script) draw(p *Player, withRecovery bool) (diagram string, f *sim.Failu
 			break
 		}
 		d.begin(line)
+		firstRow := len(d.rows)
 		output := p.Do(line)
 		if strings.HasPrefix(output, errorPrefix) {
 			d.drawCommand()
 			d.addRow(Row{Text: output})
 		}
+		d.abridge(firstRow, maxRows)
 	}
 	text += d.finish() + "\n" + p.Stage.Logs()
 	failedInScript := p.failed()
@@ -78,6 +87,19 @@ func (d *drawing) begin(command string) {
 	d.drawCommand()
 	d.commandCount++
 	d.undrawn = command
+}
+
+// abridge omits the middle of the step that begins at firstRow, if the step has more than maxRows rows. The
+// beginning shows what goes wrong, and the end shows how a check fails.
+func (d *drawing) abridge(firstRow, maxRows int) {
+	if len(d.rows)-firstRow <= maxRows {
+		return
+	}
+	endRows := maxRows / 5
+	from := firstRow + maxRows - endRows - 1
+	to := len(d.rows) - endRows
+	gap := drawnRow{Row: Row{Text: fmt.Sprintf("… %d rows are omitted", to-from)}}
+	d.rows = slices.Replace(d.rows, from, to, gap)
 }
 
 // drawCommand draws the current command in a row of its own, unless the command has been drawn already.

@@ -1,6 +1,7 @@
 package play
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -81,4 +82,13 @@ func TestDiagramShowsAMistypedCommand(t *testing.T) {
 func TestLongTextIsWrapped(t *testing.T) {
 	assert.Equal(t, []string{"a long text that ", "    goes on"}, wrap("a long text that goes on", 16))
 	assert.Equal(t, []string{"one two ", "    abcdefgh… "}, wrap("one two abcdefghijklmnop", 14))
+}
+
+func TestLongStepIsAbridged(t *testing.T) {
+	script := Script{"cluster 3", "run 300", "crash n1"}
+
+	diagram, _ := script.draw(&Player{}, WithoutRecovery, maxRowsOfACounterexample)
+
+	assert.Regexp(t, `(?s)run 300.*… \d+ rows are omitted.*crash n1`, diagram)
+	assert.Less(t, strings.Count(diagram, "\n"), 2*maxRowsOfACounterexample)
 }

@@ -1,10 +1,6 @@
 package play
 
-import (
-	"strings"
-
-	"dbdb/tests/sim"
-)
+import "strings"
 
 // This file has the helpers that several tests of this package share. To keep their tables short, the tests may
 // write a script on one line, with "; " between the commands.
@@ -20,13 +16,3 @@ func filmOf(script string) *Film {
 func lastStep(script string) Step { return last(filmOf(script).Steps) }
 
 func last[T any](list []T) T { return list[len(list)-1] }
-
-// countLeaders returns the number of servers that act as a leader, in any term.
-func countLeaders(s *sim.Stage) (count int) {
-	for n := 1; n <= s.Servers(); n++ {
-		if s.Server(n).Leads {
-			count++
-		}
-	}
-	return count
-}

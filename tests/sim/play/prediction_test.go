@@ -182,10 +182,10 @@ func (f *future) sendHeartbeats() {
 
 // staysCalm reports whether, after the next heartbeat, no timer runs out before a leader steps down.
 func (f *future) staysCalm(int) bool {
-	before := countLeaders(f.Stage)
+	before := len(leaders(f.Stage))
 	f.syncDisks()
 	f.sendHeartbeats()
-	if before > 1 && countLeaders(f.Stage) < before {
+	if before > 1 && len(leaders(f.Stage)) < before {
 		return true // One of several leaders has stepped down, which ends the prediction.
 	}
 	rule := f.firstRule(raft.RuleTimeout, raft.RuleElectionFailed, raft.RuleQuorumLost)

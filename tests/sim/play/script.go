@@ -164,6 +164,9 @@ func (p *Player) parseCluster(w *words) action {
 // startsWithCluster reports whether the script has the first command that every script needs.
 func (s Script) startsWithCluster() bool { return len(s) > 0 && commandName(s[0]) == "cluster" }
 
+// steps returns the number of commands, without the "cluster" command.
+func (s Script) steps() int { return len(s) - 1 }
+
 func commandName(line string) string {
 	name, _, _ := strings.Cut(line, " ")
 	return name

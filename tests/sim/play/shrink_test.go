@@ -21,7 +21,7 @@ func hasTwoLeaders(s Script, _ bool) bool {
 	defer p.end(WithoutRecovery)
 	for _, line := range s {
 		p.Do(line)
-		if p.Stage != nil && countLeaders(p.Stage) > 1 {
+		if p.Stage != nil && len(leaders(p.Stage)) > 1 {
 			return true
 		}
 	}
@@ -82,9 +82,9 @@ func TestCommandSelectsTheSameMessageInAShorterScript(t *testing.T) {
 	leadersAfter := func(start ...string) int {
 		p := &Player{}
 		p.play(append(start, voteInTerm3...))
-		leaders := countLeaders(p.Stage)
+		count := len(leaders(p.Stage))
 		assert.Nil(t, p.end(WithRecovery))
-		return leaders
+		return count
 	}
 	assert.Equal(t, 1, leadersAfter("cluster 3", "timeout n1", "timeout n1"))
 	assert.Equal(t, 0, leadersAfter("cluster 3", "timeout n1"), "the request of term 2 is not delivered")
