@@ -2,11 +2,14 @@ package e2e
 
 import (
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"runtime"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // This file follows the examples with several hosts. Each host is an address of loopback, and all share one folder.
@@ -69,7 +72,7 @@ func TestThreeHostsAddAndRemoveANode(t *testing.T) {
 	assert.Equal(t, "world", r.run("dbdb get hello --http 127.0.0.4:8221"))
 }
 
-func TestThreeHostsKeepTheirKeysWhenTheyTurnOnHTTPS(t *testing.T) {
+func TestThreeHostsTurnOnHTTPSAndBackUpFromCron(t *testing.T) {
 	t.Parallel()
 	if version, _ := exec.Command("openssl", "version").Output(); !regexp.MustCompile(`^OpenSSL [3-9]`).Match(version) {
 		t.Skip("needs OpenSSL 3")
@@ -84,18 +87,56 @@ func TestThreeHostsKeepTheirKeysWhenTheyTurnOnHTTPS(t *testing.T) {
 	r.followOnThreeHosts(shellExamples(t, securityPage, "HTTPS"))
 
 	assert.Equal(t, "plain", r.run("dbdb get before"))
+	assert.Contains(t, r.run("openssl x509 -in node.crt -noout -ext extendedKeyUsage"), "Server Authentication", "Apple's systems require it")
+	r.run("dbdb status") // It fails unless the nodes accept each other's certificate.
+
+	r.nodeOn("127.0.0.1" + "8221").stop() // The crontab's line names this node first.
+	assert.Contains(t, r.backUpFromCron(), "plain")
+}
+
+// backUpFromCron runs the line of the manual's crontab without the shell's variables, and returns the backup.
+func (r *reader) backUpFromCron() string {
+	line := excerpt(r.t, backupPage, "```crontab\n0 * * * * ", "\n")
+	require.NotRegexp(r.t, `[^\\]%`, line, "cron ends the command at a bare percent sign")
+	job := examples{{line: strings.ReplaceAll(line, `\%`, "%")}}.on("host1")[0]
+
+	output := r.run(`mkdir backups; unset "${!DBDB_@}"; ` + job.line)
+
+	assert.Empty(r.t, output, "cron mails any output")
+	backups, _ := filepath.Glob(filepath.Join(r.dir, "backups/dbdb-*T*.jsonl"))
+	require.Len(r.t, backups, 1)
+	return readFile(r.t, backups[0])
 }
 
 // The node starts after the edit, so that the test need not wait for a reload.
 func TestScopedTokenOfTheManual(t *testing.T) {
 	t.Parallel()
 	r := newReader(t)
-	r.run("dbdb key > tokens")
+	r.run(`printf %s "$(dbdb key)" | tee full.token > tokens`) // The file lacks its final newline.
 	steps := shellExamples(t, securityPage, "Scoped tokens")
 
 	r.follow(steps.upTo(t, "cp")...)
 	r.startNode(usualNode1 + " --token-file tokens")
 	r.follow(steps.after(t, "cp")...)
+
+	r.run("dbdb set config/mode fast --token-file full.token")
+}
+
+// The next step writes the secrets into the shell's folder. The test's folder stands for the root, and gets no user.
+func TestArchiveInstallsTheServiceWithoutChangingTheFolder(t *testing.T) {
+	t.Parallel()
+	r := newReaderWithHosts(t)
+	source, err := filepath.Abs("../../cmd/dbdb/package")
+	require.NoError(t, err)
+	r.run("mkdir -p usr share/doc/dbdb/cmd/dbdb; cp -r '" + source + "' share/doc/dbdb/cmd/dbdb; tar -czf dbdb-1-linux-amd64.tar.gz share")
+	blocks := scripts(t, deploymentPage, "systemd")
+	install := strings.NewReplacer("sudo useradd", "true", "sudo ", "", " /", " ./").Replace(blocks[len(blocks)-1])
+
+	r.run(install + "touch secret")
+
+	for _, name := range []string{"etc/systemd/system/dbdb.service", "etc/dbdb/dbdb.conf", "secret"} {
+		assert.FileExists(t, filepath.Join(r.dir, name))
+	}
 }
 
 func TestNodeWithoutBindRefusesOtherAddresses(t *testing.T) {

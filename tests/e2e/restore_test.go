@@ -1,12 +1,9 @@
 package e2e
 
 import (
-	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 )
 
 // This file follows backup.md.
@@ -52,22 +49,6 @@ func TestRestoreOfChangedKeysKeepsNewKeys(t *testing.T) {
 	r.follow(shellExamples(t, backupPage, "Restore changed keys")...)
 
 	assert.Equal(t, "user/1=Ada user/2=Grace user/3=Edsger", r.keys(node1))
-}
-
-// The first address of the line belongs to no running node.
-func TestBackupFromTheCrontab(t *testing.T) {
-	t.Parallel()
-	r := newReader(t)
-	r.startNode("dbdb --node-id node2 --raft-port 2222 --http-port 8222 --bootstrap").set("user/1", "Ada")
-	line := excerpt(t, backupPage, "```crontab\n0 * * * * ", "\n")
-	require.NotRegexp(t, `[^\\]%`, line, "cron ends the command at a bare percent sign")
-
-	output := r.run("mkdir backups; " + strings.ReplaceAll(line, `\%`, "%"))
-
-	assert.Empty(t, output, "cron mails any output")
-	backups, _ := filepath.Glob(filepath.Join(r.dir, "backups/dbdb-*T*.jsonl"))
-	require.Len(t, backups, 1)
-	assert.Contains(t, readFile(t, backups[0]), "Ada")
 }
 
 func TestCopyToAnotherPrefixIsExact(t *testing.T) {
