@@ -50,6 +50,21 @@ func (o operator) bootHost(name, line string) *server {
 	return o.startNode(line)
 }
 
+// giveNode1WritesOfItsOwn stops node1 with the log of a cut-off leader: it ends with ten writes that the serving nodes
+// lack. A real leader accepts such writes only for a moment, so node2 stores them too, and then gets its old data back.
+func (o operator) giveNode1WritesOfItsOwn() {
+	o.node3.kill()
+	o.node2.kill()
+	o.run("cp -a data/node2 node2.before")
+	o.node2.start()
+	o.run("for k in $(seq 10); do dbdb set unacknowledged x; done")
+	o.node1.kill()
+	o.node2.loseData()
+	o.run("mv node2.before data/node2")
+	o.node2.start()
+	o.node3.start()
+}
+
 // recoverNode2 follows steps 3 and 4, which need no running node.
 func (o operator) recoverNode2() {
 	o.follow(o.section("3. Save each survivor's plan")...)
@@ -61,15 +76,19 @@ func (o operator) startRecoveredNode() {
 	o.follow(o.section("6. Start the recovered node").upTo(o.t, "dbdb export")...)
 }
 
-// importMissedWrites imports node1.jsonl into a cluster to which clients have written.
+// importMissedWrites imports node1.jsonl into a cluster that has received no backup, and so needs no filter.
 func (o operator) importMissedWrites() {
 	needsProgram(o.t, "jq")
-	o.follow(o.section("Import the missed writes")...)
-	steps := o.section("After clients have written")
+	steps := o.section("Import the missed writes")
 	o.follow(steps.upTo(o.t, "sed")...)
-	listDifferences := shellExamples(o.t, backupPage, "Restore changed keys")[0]
-	o.run(strings.Replace(listDifferences.line, "all.jsonl", "missed.jsonl", 1))
-	o.follow(steps.after(o.t, "sed")...)
+	o.listDifferences()
+	o.follow(steps.after(o.t, "jq")...)
+}
+
+// listDifferences compares missed.jsonl with the cluster's keys.
+func (o operator) listDifferences() {
+	list := shellExamples(o.t, backupPage, "Restore changed keys")[0]
+	o.run(strings.Replace(list.line, "all.jsonl", "missed.jsonl", 1))
 }
 
 // assertKeys checks that the three nodes are one cluster, which has these keys.
@@ -112,10 +131,7 @@ func TestRecoveryWithANewerBackup(t *testing.T) {
 	o.recoverNode2()
 	o.follow(o.section("A client cannot be stopped")...)
 	o.node2.expect(401, "PUT", "/v1/kv/stray", "acknowledged")
-	o.follow(o.section("A backup may be newer")...)
-	o.follow(o.section("Import the missed writes")...)
-	restoreAll := o.section("Before any client has written").replace("node1.jsonl", "last-backup.jsonl")
-	o.follow(restoreAll.replace("dbdb ", "dbdb --token-file recovery.token ")...)
+	o.follow(o.section("A backup may be newer").replace("dbdb ", "dbdb --token-file recovery.token ")...)
 	o.node2.stop()
 	o.startNode(usualNode2)
 	o.follow(o.section("7. Let the other nodes join")...)
@@ -135,8 +151,7 @@ func TestRecoveryOfTheWrongSurvivor(t *testing.T) {
 	o.nodeOn("8229").stop()
 	o.follow(o.section("5. Set the other nodes' data aside")...)
 	o.startRecoveredNode()
-	o.follow(o.section("Import the missed writes")...)
-	o.follow(o.section("Before any client has written")...)
+	o.importMissedWrites()
 	o.follow(o.section("7. Let the other nodes join")...)
 
 	o.assertKeys("user/2=Grace user/3=Edsger")
@@ -166,6 +181,32 @@ func TestLostNodeReturnsAfterARecovery(t *testing.T) {
 	o.follow(o.section("7. Let the other nodes join").matching(t, "--node-id node1")...)
 
 	o.assertKeys("user/3=Edsger user/4=Barbara")
+}
+
+// node1 was cut off as the leader, so its log is longer than the backup's, but lacks the backup's last writes.
+func TestCutOffLeaderReturnsAfterARestore(t *testing.T) {
+	t.Parallel()
+	needsProgram(t, "jq")
+	o := newOperator(t)
+	o.giveNode1WritesOfItsOwn()
+	o.run("export DBDB_HTTP=localhost:8222; dbdb set user/1 Lovelace; dbdb del user/2; dbdb set user/3 Edsger")
+	o.run("dbdb export --http localhost:8222 --to last-backup.jsonl")
+	o.node2.loseData()
+	o.node3.loseData()
+	restored := o.startNode("dbdb --node-id node2 --raft-port 2222 --http-port 8222 --bootstrap --advance-index")
+	o.run("dbdb import --http localhost:8222 last-backup.jsonl")
+
+	o.follow(o.section("A lost node returns").matching(t, "node1.copy")...)
+	o.run("dbdb export --http localhost:8229 --to node1.jsonl")
+	steps := o.section("Import the missed writes").replace("recovered.jsonl", "last-backup.jsonl")
+	for _, c := range steps.upTo(t, "jq") { // The page shows the output of another case.
+		o.run(c.line)
+	}
+	o.follow(steps.matching(t, "^export ")...)
+	o.listDifferences()
+	o.follow(steps.matching(t, "^dbdb import")...)
+
+	assert.Equal(t, "unacknowledged=x user/1=Lovelace user/3=Edsger", o.keys(restored))
 }
 
 // Both clusters acknowledge writes, and none of those is lost.
