@@ -82,7 +82,8 @@ func (o operator) importMissedWrites() {
 	steps := o.section("Import the missed writes")
 	o.follow(steps.upTo(o.t, "sed")...)
 	o.listDifferences()
-	o.follow(steps.after(o.t, "jq")...)
+	indexOfUser1 := `$(sed -n 's/^< //p' changes.txt | jq 'select(.key == "user/1").index')`
+	o.follow(steps.after(o.t, "jq").replace("--if 8", "--if "+indexOfUser1)...)
 }
 
 // listDifferences compares missed.jsonl with the cluster's keys.
