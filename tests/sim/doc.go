@@ -18,9 +18,9 @@
 //
 //	go test ./tests/sim -run TestSim -seed=8412 -v
 //
-// To shrink a failing seed to a short script, if a script can express its failure:
+// To shrink a failing seed to a short script, or else to find a random script that fails:
 //
-//	go test ./tests/sim/play -run TestRecordings -from=8412 -seeds=1
+//	go test ./tests/sim/play -run TestRecordings -from=8412 -seeds=1 -v
 //
 // A Stage is the same simulated cluster, but a script drives it step by step. See package play.
 //

@@ -2,6 +2,7 @@ package play
 
 import (
 	"slices"
+	"strings"
 
 	"dbdb/tests/sim"
 )
@@ -11,29 +12,28 @@ import (
 // If no server can ever win an election, the script "cluster 3" already fails, and the shrinker removes all steps.
 // A reader then sees nothing go wrong. With the steps "timeout n1" and "settle", the reader sees the votes refused.
 
-// withFirstStepsOfRecovery appends what the recovery would try first, up to the first attempt that goes wrong. The
-// script s must fail in its recovery. The result fails too, and has at least one step.
-func (s Script) withFirstStepsOfRecovery() Script {
-	longer, goesWrong := s.withAttempts()
+// withFirstStepsOfRecovery appends what the recovery would try first, up to the first attempt that goes wrong, and
+// reports whether one did. The script s must fail in its recovery. The result fails too, and has at least one step.
+func (s Script) withFirstStepsOfRecovery() (longer Script, goesWrong bool) {
+	longer, goesWrong = s.withAttempts()
 	if goesWrong && longer.Play(WithRecovery) != nil {
-		return longer
+		return longer, true
 	}
 	if s.steps() > 0 {
-		return s
+		return s, false
 	}
-	// Every attempt works if a command starts it, so the failure needs the servers' own timers. The last of these
-	// commands changes nothing.
+	// No command shows the failure, so the servers' own timers may. The last of these commands changes nothing.
 	for _, command := range []string{"run 40", "run 10", "settle"} {
 		longer = slices.Concat(s, Script{command})
 		if longer.Play(WithRecovery) != nil {
 			break
 		}
 	}
-	return longer
+	return longer, false
 }
 
-// withAttempts appends commands that end all faults, elect a leader, write and read. It stops after the first of
-// those attempts that goes wrong, and reports whether one did.
+// withAttempts appends commands that end all faults, elect a leader, write and read. A follower then reads, and
+// becomes the next leader. withAttempts stops after the first attempt that goes wrong, and reports whether one did.
 func (s Script) withAttempts() (longer Script, goesWrong bool) {
 	p := &Player{}
 	defer p.end(WithoutRecovery)
@@ -44,6 +44,11 @@ func (s Script) withAttempts() (longer Script, goesWrong bool) {
 		p.play(commands)
 	}
 	hasOneLeader := func() bool { return len(leaders(p.Stage)) == 1 }
+	succeeds := func(request string) bool {
+		do(request, "settle")
+		clients := p.Stage.Clients()
+		return !p.failed() && clients[len(clients)-1].Outcome == sim.Acknowledged
+	}
 
 	do(endOfFaults(p.Stage)...)
 	// A server with an old log must lose its election, so each server gets a turn.
@@ -53,15 +58,35 @@ func (s Script) withAttempts() (longer Script, goesWrong bool) {
 	if p.failed() || !hasOneLeader() {
 		return longer, true
 	}
-	leader := serverName(leaders(p.Stage)[0])
-	for _, request := range []string{"set " + leader + " x=1", "get " + leader + " x"} {
-		do(request, "settle")
-		clients := p.Stage.Clients()
-		if p.failed() || clients[len(clients)-1].Outcome != sim.Acknowledged {
-			return longer, true
+	leader := leaders(p.Stage)[0]
+	if !succeeds("set "+serverName(leader)+" x=1") || !succeeds("get "+serverName(leader)+" x") {
+		return longer, true
+	}
+	follower, found := upToDateFollower(p.Stage, leader)
+	if !found {
+		return longer, false
+	}
+	if !succeeds("get " + serverName(follower) + " x") {
+		return longer, true
+	}
+	protectsLeader := strings.Contains(s[0], "pre-vote") || strings.Contains(s[0], "check-quorum")
+	if protectsLeader {
+		return longer, false
+	}
+	do("timeout "+serverName(follower), "settle")
+	return longer, p.failed() || !p.Stage.Server(follower).Leads
+}
+
+// upToDateFollower returns a running voter whose log is as long as the leader's.
+func upToDateFollower(stage *sim.Stage, leader int) (follower int, found bool) {
+	length := len(stage.State(leader).Log)
+	for n := 1; n <= stage.Servers(); n++ {
+		state := stage.State(n)
+		if n != leader && stage.Server(n).Up && state.Voter && len(state.Log) == length {
+			return n, true
 		}
 	}
-	return longer, false
+	return 0, false
 }
 
 // endOfFaults returns the commands that restore the links, the disks and the servers, and deliver what is in flight.

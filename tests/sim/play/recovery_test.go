@@ -9,7 +9,7 @@ import (
 // These tests check the attempts that stand for a script's recovery. Correct code recovers, so package mutants tests
 // the attempts that go wrong.
 
-func TestAttemptsEndTheFaultsElectWriteAndRead(t *testing.T) {
+func TestAttemptsEndTheFaultsAndUseALeaderAndAFollower(t *testing.T) {
 	script := Script{"cluster 3", "crash n2", "slow n3", "cut n1 n3"}
 
 	longer, goesWrong := script.withAttempts()
@@ -17,6 +17,7 @@ func TestAttemptsEndTheFaultsElectWriteAndRead(t *testing.T) {
 	want := Script{
 		"start n2 noticed", "fast n3", "reconnect", "settle",
 		"timeout n1", "settle", "set n1 x=1", "settle", "get n1 x", "settle",
+		"get n2 x", "settle", "timeout n2", "settle",
 	}
 	assert.Equal(t, want, longer[len(script):])
 	assert.False(t, goesWrong)
@@ -29,4 +30,12 @@ func TestElectionThatAnOldLogMustLoseDoesNotGoWrong(t *testing.T) {
 
 	assert.Contains(t, longer, "set n2 x=1")
 	assert.False(t, goesWrong)
+}
+
+func TestFollowerThatCannotDeposeItsLeaderDoesNotGoWrong(t *testing.T) {
+	for _, option := range []string{"pre-vote", "check-quorum"} {
+		_, goesWrong := Script{"cluster 3 " + option}.withAttempts()
+
+		assert.False(t, goesWrong, option)
+	}
 }

@@ -35,6 +35,8 @@ type story struct {
 	failure    *sim.Failure
 	shrunkFrom int    // the number of commands before shrinking
 	schedule   uint64 // the seed of the schedule that was shrunk, or 0 for the failed run's own script
+	// isInconclusive is set if the check fails only in the recovery, and no step is known to go wrong.
+	isInconclusive bool
 }
 
 // findStory returns the shortest story that it can find for a failure, or nil if no script fails. own is the failed
@@ -50,6 +52,7 @@ func findStory(failure *sim.Failure, own Script, progress io.Writer) *story {
 	}
 	fmt.Fprintf(progress, "That run gives no short script. Trying up to %d random scripts.\n", maxSchedules)
 	for _, s := range schedulesThatFailLike(failure) {
+		fmt.Fprintf(progress, "Shrinking a random script of %d commands.\n", len(s.script))
 		candidate := shrinkToStory(s.script)
 		if candidate != nil {
 			candidate.schedule = s.seed
@@ -81,11 +84,11 @@ func shrinkToStory(s Script) *story {
 	if failure == nil {
 		return nil
 	}
-	if short.Play(WithoutRecovery) == nil {
-		short = short.withFirstStepsOfRecovery()
-		failure = short.Play(WithRecovery)
+	if short.Play(WithoutRecovery) != nil {
+		return &story{script: short, failure: failure, shrunkFrom: len(s)}
 	}
-	return &story{script: short, failure: failure, shrunkFrom: len(s)}
+	longer, goesWrong := short.withFirstStepsOfRecovery()
+	return &story{script: longer, failure: longer.Play(WithRecovery), shrunkFrom: len(s), isInconclusive: !goesWrong}
 }
 
 // failedSchedule is a candidate for a story.
