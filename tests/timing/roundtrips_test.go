@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"dbdb/httpapi/client"
-	"dbdb/tests/testkit"
 	"dbdb/tests/testkit/simcluster"
 
 	"github.com/stretchr/testify/assert"
@@ -87,8 +86,7 @@ func measure(t *testing.T, size int, d simcluster.Delays, step time.Duration) (a
 	return all
 }
 
-func TestLintRoundTripsAndFsyncsAreThoseOfTheManual(t *testing.T) {
-	testkit.Lint(t, "If you meant to change these costs, update their table in cmd/dbdb/docs/deployment.md.")
+func TestRoundTripsAndFsyncsAreThoseOfTheManual(t *testing.T) {
 	three := measure(t, 3, simcluster.Delays{Link: slow}, 2*slow)
 	five := measure(t, 5, simcluster.Delays{Link: slow}, 2*slow)
 	fsyncs := measure(t, 3, simcluster.Delays{Link: negligible, Fsync: slow}, slow)
