@@ -13,7 +13,7 @@ var (
 // CutCrash slices the output of a Go program around the line that reports its crash, such as "panic: boom". If the
 // program has not crashed, CutCrash returns output, "", "".
 //
-// A log line or a printed value may contain "panic: " too. So only the last such message before a stack counts.
+// A log line or a printed value may contain "panic: " too. So only the last such line before a stack counts.
 func CutCrash(output string) (before, crash, after string) {
 	messages := crashMessage.FindAllStringSubmatchIndex(output, -1)
 	for k, message := range messages {
