@@ -40,6 +40,9 @@ func projectWorkbook(t *testing.T) *workbook.Workbook {
 	w := &workbook.Workbook{Course: raftCourse, Own: map[string]*source.File{}, Shipped: map[string]*source.File{}}
 	for _, e := range raftCourse.Exercises {
 		text, err := os.ReadFile(e.File)
+		if os.IsNotExist(err) && testing.Short() {
+			t.Skipf("%s is gone, which make lint reports", e.File)
+		}
 		require.NoError(t, err, "update the file of %s in %s", e.Name, chapterFile(e))
 		w.Shipped[e.File] = source.Parse(e.File, mutant.Shipped(string(text)))
 	}

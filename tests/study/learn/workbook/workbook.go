@@ -45,7 +45,7 @@ func Open(c *course.Course) (*Workbook, error) {
 		}
 		text, err := os.ReadFile(e.File)
 		if err != nil {
-			return nil, fmt.Errorf("%w: run this in the root of the project", err)
+			return nil, fmt.Errorf("%w: run this in the root of the project, and keep that file's name", err)
 		}
 		onDisk[e.File] = string(text)
 		w.Shipped[e.File] = source.Parse(e.File, mutant.Shipped(string(text)))
