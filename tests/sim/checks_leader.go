@@ -67,7 +67,7 @@ func (c *checker) checkLeaderCompleteness(n *node, st *raft.Status) {
 	for i := raft.Index(1); i <= c.lastCommitted(); i++ {
 		committed := &c.committed[i-1]
 		if committed.inTerm < st.Term && n.view.log.at(i) != committed.entryID {
-			c.loss = &loss{server: n, from: i}
+			c.lostFrom = i
 			fail(leaderCompleteness, "%v leads term %d without entry %d@%d, committed in term %d",
 				n, st.Term, i, committed.term, committed.inTerm)
 		}

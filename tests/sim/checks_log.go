@@ -73,7 +73,7 @@ func (c *checker) trackTruncation(n *node, st *raft.Status, from raft.Index) {
 	lastToCheck := min(v.log.last(), c.lastCommitted())
 	for i := from; i <= lastToCheck; i++ {
 		if c.mustKeep(i, v.log.at(i), v.Term) {
-			c.loss = &loss{server: n, from: i}
+			c.lostFrom = i
 			fail(committedStays, "%v loses entry %d@%d", n, i, v.log.at(i).term)
 		}
 	}

@@ -28,15 +28,14 @@ func (s *Stage) HarmedClients() []ClientState {
 		return s.JudgedClients()
 	}
 	states := s.Clients()
-	loss := s.w.checker.loss
-	if loss == nil {
+	lostFrom := s.w.checker.lostFrom
+	if lostFrom == 0 {
 		return states
 	}
 	for k, c := range s.clients {
 		acknowledgement := c.op.rawResult
-		if acknowledgement != nil && acknowledgement.Index >= loss.from {
+		if acknowledgement != nil && acknowledgement.Index >= lostFrom {
 			states[k].Harm = LostWrite
-			states[k].Detail = "but " + string(loss.server.id) + " lacks it"
 		}
 	}
 	return states

@@ -372,6 +372,13 @@ func findABrokenRule(t *testing.T, address string) {
 	v.Await("document.querySelector('#puzzles a')?.textContent === '1 ✓'")
 }
 
+func TestSolvedPuzzleShowsTheLostWriteOnItsCard(t *testing.T) {
+	v := visit(t, serveHere(t)+"#solution/2/8") // the vote ignores the log
+
+	card := v.value("[...document.querySelectorAll('.client.harmed text')].map((line) => line.textContent).join(' / ')")
+	assert.Equal(t, "client: write x=1 / ✕ acknowledged / but a server lacks it", card)
+}
+
 func TestAccess(t *testing.T) {
 	address := serveHere(t)
 	for name, play := range map[string]string{

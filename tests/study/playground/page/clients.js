@@ -9,8 +9,8 @@ const corners = [{ x: 232, y: 18 }, { x: 38, y: 18 }, { x: 232, y: 206 }, { x: 3
 
 const labels = { waiting: 'waiting …', rejected: '✕ rejected', unknown: '? unknown' }
 
-// harms explains each kind of wrong result (see tests/sim/stagewrongresults.go). A lost write has a detail instead.
-const harms = { 'wrong read': 'a wrong result', 'missed write': 'but a read misses it' }
+// harms explains each kind of wrong result (see tests/sim/stagewrongresults.go).
+const harms = { 'wrong read': 'a wrong result', 'missed write': 'but a read misses it', 'lost write': 'but a server lacks it' }
 
 // isRetried reports whether client k has sent its request again. Without a session, only a rejected write
 // is safe to repeat, so a later write of the same value counts as its retry.
