@@ -46,6 +46,27 @@ func TestTheSeededRuntimeOrdersLargeMapsOfPointers(t *testing.T) {
 	assert.Equal(t, orderInNewRun(), orderInNewRun())
 }
 
+// A long run on processes has many contexts with one parent, which keeps them in a map. If all had one hash, that map
+// would grow without end, so a child with a time limit fills it.
+func TestTheSeededRuntimeHoldsLargeMapsOfPointersInRealTime(t *testing.T) {
+	needSeededRuntime(t)
+	if isChild() {
+		useRealTime()
+		set := map[*int]bool{}
+		for k := range 5000 {
+			set[&k] = true
+		}
+		assert.Len(t, set, 5000)
+		return
+	}
+	child := exec.Command(os.Args[0], "-test.run="+t.Name(), "-test.timeout=3s")
+	child.Env = append(child.Environ(), resultVariable+"="+os.DevNull)
+
+	output, err := child.CombinedOutput()
+
+	assert.NoError(t, err, "%s", output)
+}
+
 // Package variables get their hash seeds before a run has its seed, so those hash seeds must be constant. For example,
 // a hash seed decides which entries of a cache collide, and so which code a run executes.
 func TestTheSeededRuntimeFixesHashesFromBeforeARun(t *testing.T) {
