@@ -1,0 +1,45 @@
+// Package replay rebuilds the store of a node that does not run Raft, from what the node has on disk.
+//
+// A running node applies only committed entries, but the disk does not say which entries those are. So a replay
+// applies the whole log, and its last writes may never have been acknowledged.
+package replay
+
+import (
+	"io"
+
+	"dbdb/kvstore"
+	"dbdb/raft"
+)
+
+// SnapshotLoader passes the state in a snapshot to load, as wal.Snapshots.Load does.
+type SnapshotLoader func(snapshot raft.Snapshot, load func(state io.Reader) error) error
+
+// Store returns the store that results from the snapshot and all later entries. skipped has the indexes of the
+// commands that this binary cannot decode.
+func Store(disk raft.Restored, loadSnapshot SnapshotLoader) (store *kvstore.Store, skipped []raft.Index, err error) {
+	store = kvstore.New()
+	if disk.Snapshot.Index != 0 {
+		var install func()
+		err := loadSnapshot(disk.Snapshot, func(state io.Reader) (err error) {
+			install, err = store.Restore(state)
+			return err
+		})
+		if err != nil {
+			return nil, nil, err
+		}
+		install()
+	}
+	for _, e := range disk.Entries {
+		if e.Kind != raft.EntryCommand || e.Index <= disk.Snapshot.Index {
+			continue
+		}
+		if err := store.Check(e.Data); err != nil {
+			return nil, nil, err
+		}
+		result, _ := kvstore.DecodeResult(e.Index, store.Apply(e.Index, e.Data))
+		if result.Outcome == kvstore.Refused {
+			skipped = append(skipped, e.Index)
+		}
+	}
+	return store, skipped, nil
+}
