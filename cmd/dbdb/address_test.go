@@ -32,7 +32,7 @@ func TestWrongAdvertisedHostStopsNoCluster(t *testing.T) {
 		node1, node2, node3 := m.newTrio()
 
 		for _, n := range []*testNode{node3, node2} {
-			n.halt()
+			n.shutDown()
 			n.start("--advertise-host", wrongHost, "--log-level=debug").awaitReady()
 			testkit.Eventually(t, "the update is retried", func() bool {
 				return strings.Count(n.log.String(), "is its --advertise-host correct?") > 1
@@ -54,7 +54,7 @@ func TestNodeThatTheLeaderCannotReachDoesNotJoin(t *testing.T) {
 			"is its --advertise-host correct? (connection refused)", wrongHost, node2.raftPort))
 		require.Len(t, node1.status().Members, 1)
 
-		node2.halt()
+		node2.shutDown()
 		node2.start("--join", node1.addr()).awaitReady()
 	})
 }
@@ -62,7 +62,7 @@ func TestNodeThatTheLeaderCannotReachDoesNotJoin(t *testing.T) {
 func TestOnlyVoterMovesToOtherPorts(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1 := m.newNode("node1").start("--bootstrap").awaitReady()
-		node1.halt()
+		node1.shutDown()
 
 		moved := node1.clone().start()
 		node2 := m.newNode("node2").start("--join", moved.addr()).awaitReady()
@@ -74,7 +74,7 @@ func TestOnlyVoterTakesItsNewHostFromPeers(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		n := m.newNode("node1").start("--bootstrap", "--bind", otherHost.String())
 		n.awaitLog("node1 leads")
-		n.halt()
+		n.shutDown()
 
 		listed := resolve(n.addr())
 		n.start("--bind", "0.0.0.0", "--peers", listed).awaitLog(addressUpdated)
@@ -98,8 +98,8 @@ func TestLeaderFindsMajorityThatMoved(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, node2, node3 := m.newTrio()
 		checkServing(t, node1)
-		node2.halt()
-		node3.halt()
+		node2.shutDown()
+		node3.shutDown()
 		status, body := node1.call("PUT", "/v1/kv/x", "1")
 		require.Equal(t, http.StatusGatewayTimeout, status,
 			"node1 must have the longest log, so that only it can win an election: %s", body)
@@ -134,8 +134,8 @@ func TestAddressUpdateWaitsForLeader(t *testing.T) {
 func TestAddressUpdateWaitsUntilAddressIsFree(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		_, node2, node3 := m.newTrio()
-		node2.halt()
-		node3.halt()
+		node2.shutDown()
+		node3.shutDown()
 
 		node2.httpPort, node3.httpPort = m.freePort(), node2.httpPort
 		// The leader rejects the wrong host, so node2's old address, which node3 now uses, stays in the
@@ -143,7 +143,7 @@ func TestAddressUpdateWaitsUntilAddressIsFree(t *testing.T) {
 		node2.start("--advertise-host", wrongHost).awaitReady()
 		node3.start("--log-level=debug").awaitLog("has the address of node2")
 
-		node2.halt()
+		node2.shutDown()
 		node3.awaitLog(addressUpdated)
 	})
 }
@@ -151,7 +151,7 @@ func TestAddressUpdateWaitsUntilAddressIsFree(t *testing.T) {
 func TestAddressUpdateWaitsForOldProcessUntilJoinTimeout(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		_, _, node3 := m.newTrio()
-		node3.halt()
+		node3.shutDown()
 		clone := node3.clone()
 		// The clone lacks this token, so its check at startup cannot see that node3 is running.
 		node3.start("--token-file", writeKey(t)).awaitReady()
@@ -163,7 +163,7 @@ func TestAddressUpdateWaitsForOldProcessUntilJoinTimeout(t *testing.T) {
 			clone.raftPort)
 
 		clone.start("--log-level=debug").awaitLog(rejection)
-		node3.halt()
+		node3.shutDown()
 		clone.awaitLog(addressUpdated)
 	})
 }
@@ -172,7 +172,7 @@ func TestAddressUpdateWaitsForOldProcessUntilJoinTimeout(t *testing.T) {
 func TestStaleAddressUpdateIsCorrected(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		n := m.newNode("node1").start("--bootstrap").awaitReady()
-		n.halt()
+		n.shutDown()
 		id := n.identity()
 		n.start().awaitReady()
 

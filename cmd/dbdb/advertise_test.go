@@ -45,7 +45,7 @@ func TestOnlyMemberReplacesARecordedUnspecifiedHost(t *testing.T) {
 		t.Run(bind, func(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T, m *machine) {
 				n := m.newNode("node1").start("--bootstrap").awaitReady()
-				n.halt()
+				n.shutDown()
 				id := n.identity()
 				n.start("--bind", bind, "--advertise-host", "0.0.0.0").awaitReady()
 
@@ -89,7 +89,7 @@ func TestOutdatedJoinHidesNoNewAddress(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T, m *machine) {
 				l, node1, node2 := newLANPair(t, m)
 				join := outdated(l, node1, node2)
-				node2.halt()
+				node2.shutDown()
 
 				l.start(node2, "10.0.0.22", "--join", join)
 				node1.awaitHost(node2, "10.0.0.22")
@@ -104,7 +104,7 @@ func TestOutdatedJoinHidesNoNewAddress(t *testing.T) {
 func TestCurrentJoinChoosesTheRouteToTheCluster(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		l, node1, node2 := newLANPair(t, m)
-		node2.halt()
+		node2.shutDown()
 
 		l.start(node2, "10.0.0.2", "--join", node1.addr())
 		node1.awaitHost(node2, "localhost")
@@ -116,8 +116,8 @@ func TestCurrentJoinChoosesTheRouteToTheCluster(t *testing.T) {
 func TestNodeThatStartsFirstReportsItsNewAddress(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		l, node1, node2 := newLANPair(t, m)
-		node2.halt()
-		node1.halt()
+		node2.shutDown()
+		node1.shutDown()
 
 		l.start(node2, "10.0.0.22").awaitLog("waiting for a quorum")
 		l.start(node1, "10.0.0.1", "--advertise-host", "10.0.0.1").awaitReady()

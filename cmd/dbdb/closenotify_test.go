@@ -64,7 +64,7 @@ func TestShutdownEndsHTTPSConnectionsWithCloseNotify(t *testing.T) {
 		}
 		time.Sleep(time.Second) // Let the node answer the health checks and start the watch.
 
-		n.halt()
+		n.shutDown()
 
 		for name, conn := range conns {
 			_, err := io.ReadAll(conn)

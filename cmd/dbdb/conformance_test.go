@@ -85,7 +85,7 @@ func (w wire) on(m *machine) wire {
 // start starts a node, and waits until it is ready.
 func (w wire) start(name string, args ...string) *testNode {
 	n := w.newNode(name).start(append(args, w.nodeFlags...)...)
-	w.t.Cleanup(n.halt)
+	w.t.Cleanup(n.shutDown)
 	n.awaitLog(" starts")
 	testkit.Eventually(w.t, name+" is ready", func() bool {
 		return w.call(n, "GET /readyz", "").StatusCode == http.StatusOK
@@ -227,7 +227,7 @@ func TestHTTPHalfClosedWatchGetsTheStateAndEnds(t *testing.T) {
 func TestHTTPHalfCloseStillWaitsForALeader(t *testing.T) {
 	onEveryWire(t, func(t *testing.T, w wire) {
 		n := w.newNode("node2").start(append(w.nodeFlags, "--join", w.freeAddr())...)
-		defer n.halt()
+		defer n.shutDown()
 		n.awaitLog(" starts")
 
 		begin := time.Now()
@@ -283,7 +283,7 @@ func TestHTTPOptionsReportsReadiness(t *testing.T) {
 		assert.Equal(t, http.StatusOK, resp.StatusCode)
 
 		joining := w.newNode("node2").start(append(w.nodeFlags, "--join", w.freeAddr())...)
-		defer joining.halt()
+		defer joining.shutDown()
 		joining.awaitLog(" starts")
 		resp = w.send(joining, haproxyCheck, keepOpen)
 		assert.Equal(t, http.StatusServiceUnavailable, resp.StatusCode)

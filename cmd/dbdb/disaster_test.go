@@ -44,9 +44,9 @@ func startAll(nodes []*testNode, flags ...string) {
 	}
 }
 
-func haltAll(nodes ...*testNode) {
+func shutDownAll(nodes ...*testNode) {
 	for _, n := range nodes {
-		n.halt()
+		n.shutDown()
 	}
 }
 
@@ -84,7 +84,7 @@ func (m *machine) twoSurvivorsOfFive() (nodes []*testNode) {
 	nodes = m.newNodes(5)
 	startAll(nodes, peersFlag(nodes...))
 	awaitOneCluster(m.t, nodes...)
-	haltAll(nodes...)
+	shutDownAll(nodes...)
 	loseData(nodes[2:]...)
 	return nodes
 }
@@ -139,7 +139,7 @@ func TestLeftoverNodeReportsTheRecoveredCluster(t *testing.T) {
 					leftover.start("--join", recovered.addr()).awaitSummary("node1, node3, node4 and node5 belong to another cluster.")
 				}
 				status := m.statusAt(leftover)
-				leftover.halt()
+				leftover.shutDown()
 				_, plan, _ := leftover.runRecover()
 
 				assert.Regexp(t, `a restore, a recovery or an accident, and either cluster may have writes .* Delete nothing, and follow "dbdb help recover"`, status)
@@ -157,7 +157,7 @@ func (m *machine) grownCluster() (nodes []*testNode) {
 	nodes = m.newNodes(5)
 	startAll(nodes, peersFlag(nodes[:3]...))
 	awaitOneCluster(m.t, nodes...)
-	haltAll(nodes...)
+	shutDownAll(nodes...)
 	loseData(nodes[:3]...)
 	return nodes
 }
@@ -174,7 +174,7 @@ func TestSurvivorOfAGrownClusterReplacesTheEmptyCluster(t *testing.T) {
 		require.Zero(t, code, stderr)
 		join := regexp.MustCompile(`Start the others with (--join \S+),`).FindStringSubmatch(stdout)
 		require.NotNil(t, join, stdout)
-		haltAll(listed...)
+		shutDownAll(listed...)
 		others := []*testNode{nodes[0], nodes[1], nodes[2], nodes[4]}
 		for _, n := range others {
 			require.NoError(t, os.Rename(n.dir, n.dir+".old"))
@@ -264,7 +264,7 @@ func TestRemovedNodeIsRecoveredOnlyWithItsFlag(t *testing.T) {
 			node1, node2 := m.newPair()
 			checkServing(m.t, node1, node2)
 			node1.remove("node1")
-			haltAll(node1, node2)
+			shutDownAll(node1, node2)
 			return node1
 		},
 		"in a snapshot": func(m *machine) *testNode {
@@ -305,7 +305,7 @@ func TestRemovedNodeIsNotRecoveredBesideItsLeader(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, node2 := m.newPair()
 		node1.remove("node1")
-		node1.halt()
+		node1.shutDown()
 		node2.awaitReady()
 
 		code, _, stderr := node1.runRecover("--yes", "--even-if-removed")
@@ -319,11 +319,11 @@ func TestRecoverRefusesBesideALeaderThatReplacedAMember(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, node2, node3 := m.newTrio()
 		checkServing(t, node3)
-		node3.halt()
+		node3.shutDown()
 		node1.remove("node3")
 		replace := func(n, other *testNode) {
 			other.remove(n.name)
-			n.halt()
+			n.shutDown()
 			loseData(n)
 			awaitOneCluster(t, n.start("--join", other.addr()), other)
 		}

@@ -34,7 +34,7 @@ func TestOnlyNodesWithTheClusterKeyJoin(t *testing.T) {
 
 		stranger := m.newNode("node3").start("--cluster-key", other, "--join", node1.addr())
 		node1.awaitLog("the other node has a different cluster key")
-		stranger.halt()
+		stranger.shutDown()
 		assert.Len(t, node1.status().Members, 2)
 	})
 }

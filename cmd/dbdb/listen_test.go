@@ -42,7 +42,7 @@ func TestConnectionsLeaveFileDescriptorsToTheLog(t *testing.T) {
 			_, err := first.Read(make([]byte, 1))
 			assert.ErrorIs(t, err, io.EOF)
 		}
-		n.halt()
+		n.shutDown()
 	})
 }
 

@@ -81,7 +81,7 @@ func TestClientStaysWithTheRecoveredCluster(t *testing.T) {
 		node1, node2, node3 := m.servingTrio()
 		c := m.newClient(node1, node2, node3)
 		require.Equal(t, "node1", settledX(t, c))
-		haltAll(node1, node2, node3)
+		shutDownAll(node1, node2, node3)
 		node3.recoverAlone()
 		require.Equal(t, "node3", settledX(t, c))
 
@@ -95,7 +95,7 @@ func TestClientStaysWithTheRecoveredCluster(t *testing.T) {
 func TestClientThatBeganInTheRecoveredClusterStaysThere(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, node2, node3 := m.servingTrio()
-		haltAll(node1, node2, node3)
+		shutDownAll(node1, node2, node3)
 		node3.recoverAlone()
 		c := m.newClient(node1, node2, node3)
 		require.Equal(t, "node3", settledX(t, c))
@@ -112,12 +112,12 @@ func TestClientStaysWithARecoveredClusterThatHasMovedToNewHosts(t *testing.T) {
 		node1, node2, node3 := m.servingTrio()
 		c := m.newClient(node1, node2, node3)
 		require.Equal(t, "node1", settledX(t, c))
-		haltAll(node1, node2, node3)
+		shutDownAll(node1, node2, node3)
 		node3.recoverAlone()
 		added := node3.growBy("node4", "node5")
 		require.Equal(t, "node3", settledX(t, c))
 		added[0].remove("node3")
-		node3.halt()
+		node3.shutDown()
 
 		revive(node1, node2)
 
@@ -132,16 +132,16 @@ func TestRecoveredClusterWithoutAQuorumHoldsNoClient(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T, m *machine) {
 				node1, node2, node3 := m.servingTrio()
 				c := m.newClient(node1, node2, node3)
-				haltAll(node1, node2, node3)
+				shutDownAll(node1, node2, node3)
 				node3.recoverAlone()
 				node4 := node3.growBy("node4")[0]
 				require.Equal(t, "node3", settledX(t, c))
 
 				revive(node1, node2)
 				if isConfigured {
-					node4.halt()
+					node4.shutDown()
 				} else {
-					node3.halt()
+					node3.shutDown()
 				}
 
 				assert.Equal(t, "node1", settledX(t, c))
@@ -154,12 +154,12 @@ func TestRecoveredClusterWithoutAQuorumHoldsNoClient(t *testing.T) {
 func TestClientLeavesTheOldClusterOnceMostEndpointsBelongToTheRecoveredOne(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, node2, node3 := m.servingTrio()
-		haltAll(node1, node2, node3)
+		shutDownAll(node1, node2, node3)
 		node3.recoverAlone()
 		node4 := node3.growBy("node4")[0]
 		c := m.newClient(node1, node3, node4)
 		require.Equal(t, "node3", settledX(t, c))
-		haltAll(node3, node4)
+		shutDownAll(node3, node4)
 		revive(node1, node2)
 		require.Equal(t, "node1", settledX(t, c))
 
@@ -177,7 +177,7 @@ func TestStrayedClientReturns(t *testing.T) {
 				node1, node2, node3 := m.servingTrio()
 				c := m.newClient(node1, node2, node3)
 				require.Equal(t, "node1", settledX(t, c))
-				haltAll(node1, node2, node3)
+				shutDownAll(node1, node2, node3)
 				stray := m.newNode(name)
 				stray.httpPort = node3.httpPort // Its Raft port is new, so the first cluster's leader cannot stop it.
 				checkServing(t, stray.start("--bootstrap", "--advance-index").awaitReady())
@@ -195,7 +195,7 @@ func TestStrayedClientReturns(t *testing.T) {
 func TestBothClustersReportTheReturnOfTheMajority(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, node2, node3 := m.servingTrio()
-		haltAll(node1, node2, node3)
+		shutDownAll(node1, node2, node3)
 		node3.recoverAlone()
 		node4 := node3.growBy("node4")[0]
 
@@ -227,12 +227,12 @@ func TestBothClustersReportTheReturnOfTheMajority(t *testing.T) {
 func TestReportEndsWhenTheOldClusterHasNoLeader(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, node2, node3 := m.servingTrio()
-		haltAll(node1, node2, node3)
+		shutDownAll(node1, node2, node3)
 		node3.recoverAlone()
 		revive(node1, node2)
 		node3.awaitSummary("Split brain")
 
-		node2.halt()
+		node2.shutDown()
 
 		node3.awaitSummary("The cluster serves")
 		for range 30 {
@@ -246,7 +246,7 @@ func TestReportEndsWhenTheOldClusterHasNoLeader(t *testing.T) {
 func TestOldClusterCanBeKeptIfItReturnsBeforeTheRecoveredNodeStarts(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, node2, node3 := m.servingTrio()
-		haltAll(node1, node2, node3)
+		shutDownAll(node1, node2, node3)
 		code, _, stderr := node3.runRecover("--yes")
 		require.Zero(t, code, stderr)
 		revive(node1, node2)

@@ -114,8 +114,8 @@ func (n *testNode) awaitFailure(code int, format string, args ...any) {
 	assert.Equal(n.t, "dbdb: "+fmt.Sprintf(format, args...), lines[len(lines)-2])
 }
 
-// halt stops the node as SIGTERM does.
-func (n *testNode) halt() {
+// shutDown stops the node as SIGTERM does.
+func (n *testNode) shutDown() {
 	n.t.Helper()
 	n.stop()
 	require.Equal(n.t, 0, n.awaitExit())

@@ -17,7 +17,7 @@ import (
 func (m *machine) wipedFounder(t *testing.T) (node1, node2 *testNode) {
 	node1, node2 = m.newPair()
 	checkServing(t, node1, node2)
-	node1.halt()
+	node1.shutDown()
 	require.NoError(t, os.RemoveAll(node1.dir))
 	node2.awaitLog("waiting for a quorum") // Until then, node2 may still lead.
 	node1.start("--bootstrap").awaitReady()
@@ -42,7 +42,7 @@ func TestWipedFounderOfAPairReportsASplitBrainWhileItLasts(t *testing.T) {
 		// node1 keeps serving: node2 does not lead, so node2 might be a leftover of an abandoned cluster.
 		checkServing(t, node1)
 
-		node2.halt()
+		node2.shutDown()
 		testkit.Eventually(t, "the report ends", func() bool { return node1.status().SplitBrain == "" })
 	})
 }
@@ -59,7 +59,7 @@ func TestSurvivorOfAPairReportsTheSecondCluster(t *testing.T) {
 func TestRecoveredSurvivorIsFirstToldHowToKeepItsData(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, node2 := m.wipedFounder(t)
-		node2.halt()
+		node2.shutDown()
 		code, _, stderr := m.runOnce(nil, "recover", "--data-dir", node2.dir, "--yes")
 		require.Zero(t, code, stderr)
 
@@ -73,7 +73,7 @@ func TestRecoveredSurvivorIsFirstToldHowToKeepItsData(t *testing.T) {
 // leaderWithoutItsFollower returns a node1 that still leads, although node2 has stopped.
 func (m *machine) leaderWithoutItsFollower() (node1 *testNode) {
 	node1, node2 := m.newPair("--election-timeout", "1m")
-	node2.halt()
+	node2.shutDown()
 	return node1
 }
 
@@ -97,7 +97,7 @@ func TestRejectedRemovalInAPairAdvisesNoOtherRemoval(t *testing.T) {
 func TestFailedTransferInAPairPromisesNoElection(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1 := m.leaderWithoutItsFollower()
-		node1.halt()
+		node1.shutDown()
 		node1.awaitLog("the remaining nodes will elect a leader if they are a quorum")
 	})
 }

@@ -24,7 +24,7 @@ func TestRemovedMemberReturnsOnlyWithJoinOrPeers(t *testing.T) {
 			node3.awaitLog("level=WARN msg=\"node3 was removed at index ")
 		}
 		remove()
-		node3.halt()
+		node3.shutDown()
 		before := node3.identity()
 
 		// Without flags, node3 runs but does not serve.
@@ -32,7 +32,7 @@ func TestRemovedMemberReturnsOnlyWithJoinOrPeers(t *testing.T) {
 		status, body := node3.call("GET", "/readyz", "")
 		assert.Equal(t, http.StatusServiceUnavailable, status)
 		assert.Contains(t, body, "[-]member failed: node3 was removed at index ")
-		node3.halt()
+		node3.shutDown()
 		transferWarning := testkit.Phrase("cmd/dbdb/internal/server/shutdown.go", "leadership transfer")
 		assert.NotContains(t, node3.log.String(), transferWarning, "a removed node has no leadership to transfer")
 
@@ -51,7 +51,7 @@ func TestRemovedMemberReturnsOnlyWithJoinOrPeers(t *testing.T) {
 		} {
 			node3.start(flags...).awaitReady()
 			remove() // A node that is removed while it runs does not ask to join again.
-			node3.halt()
+			node3.shutDown()
 			assert.Equal(t, before, node3.identity())
 		}
 	})
@@ -60,7 +60,7 @@ func TestRemovedMemberReturnsOnlyWithJoinOrPeers(t *testing.T) {
 func TestRemovedMemberKeepsItsDataIfItsPeersCannotAddIt(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, _, node3 := m.newTrio()
-		node3.halt()
+		node3.shutDown()
 		node1.remove("node3")
 		before := node3.identity()
 
@@ -85,7 +85,7 @@ func TestRemovedMemberKeepsItsDataIfItsPeersCannotAddIt(t *testing.T) {
 func TestRemovedMemberThatMovedDoesNotReturnByItself(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, _, node3 := m.newTrio()
-		node3.halt()
+		node3.shutDown()
 		node1.remove("node3")
 
 		moved := node3.clone().start("--log-level=debug")
@@ -93,7 +93,7 @@ func TestRemovedMemberThatMovedDoesNotReturnByItself(t *testing.T) {
 		const rejection = `err="no such member`
 		moved.awaitLog(rejection)
 		time.Sleep(10 * time.Second) // Leave time for a retry, which must not happen.
-		moved.halt()
+		moved.shutDown()
 		assert.Equal(t, 1, strings.Count(moved.log.String(), rejection), "node3 must not retry the address update")
 		assert.Equal(t, 2, node1.voters())
 	})
@@ -102,7 +102,7 @@ func TestRemovedMemberThatMovedDoesNotReturnByItself(t *testing.T) {
 func TestRemovedMemberExitsIfItsNameIsTaken(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, _, node3 := m.newTrio()
-		node3.halt()
+		node3.shutDown()
 		node1.remove("node3")
 		successor := m.newNode("node3")
 		successor.start("--join", node1.addr()).awaitReady()

@@ -30,7 +30,7 @@ func (n *testNode) snapshotsWritten() int { return strings.Count(n.log.String(),
 // restartedWithSmallLog bootstraps a node with the default threshold, and restarts it with --snapshot-after 4KiB.
 func (m *machine) restartedWithSmallLog() *testNode {
 	n := m.newNode("node1").start("--bootstrap").awaitReady()
-	n.halt()
+	n.shutDown()
 	return n.start("--snapshot-after", "4KiB").awaitReady()
 }
 
@@ -41,7 +41,7 @@ func TestFollowerInstallsASnapshotAfterCompaction(t *testing.T) {
 		node3 := m.newNode("node3").start("--join", node1.addr()).awaitReady()
 		testkit.Eventually(t, "three voters", func() bool { return node1.voters() == 3 })
 
-		node3.halt()
+		node3.shutDown()
 		node1.overfillLog()
 		node1.awaitLog("snapshot written")
 		node3.start()
@@ -63,7 +63,7 @@ func TestCompactionRemovesTheSegmentOfTheDefaultSize(t *testing.T) {
 
 		n.overfillLog()
 		n.awaitLog("snapshot written")
-		n.halt()
+		n.shutDown()
 
 		assert.NoFileExists(t, filepath.Join(n.dir, "wal", segments[0].Name()))
 	})
@@ -77,7 +77,7 @@ func TestLargeSnapshotRaisesTheThreshold(t *testing.T) {
 		n.awaitLog("snapshot written")
 
 		n.overfillLog()
-		n.halt()
+		n.shutDown()
 
 		assert.Equal(t, 1, n.snapshotsWritten())
 	})

@@ -33,7 +33,7 @@ func TestNodeThatHasJustServedAWriteIsNotCutOff(t *testing.T) {
 
 		// The polls of a stopped node fail. Either node may lead after the restart.
 		for range 10 {
-			node1.halt()
+			node1.shutDown()
 			time.Sleep(3 * time.Second)
 			node1.start()
 			requireBothServe()
@@ -48,7 +48,7 @@ func TestStatusNamesAWrongClusterKey(t *testing.T) {
 		node2 := m.newNode("node2").start("--join", node1.addr(), "--cluster-key", key).awaitReady()
 		testkit.Eventually(t, "two voters", func() bool { return node1.voters() == 2 })
 
-		node2.halt()
+		node2.shutDown()
 		node2.start("--cluster-key", writeKey(t))
 		time.Sleep(3 * time.Second)
 
@@ -62,11 +62,11 @@ func TestStatusOfAnOldCopyBeginsWithItsCause(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, node2 := m.newPair()
 		node3 := m.newNode("node3").start("--join", node1.addr()).awaitReady()
-		node3.halt()
+		node3.shutDown()
 		oldCopy := node3.clone().dir
 		checkServing(t, node1, node2, node3.start().awaitReady())
 
-		node3.halt()
+		node3.shutDown()
 		node3.withDataDir(oldCopy).start().awaitLog("node3 lost entries")
 
 		assert.Regexp(t, "^node3 lost entries .*\nStorage: unknown", node3.printedStatus())
