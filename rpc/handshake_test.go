@@ -1,6 +1,9 @@
 package rpc
 
 import (
+	"bufio"
+	"bytes"
+	"errors"
 	"io"
 	"net"
 	"strings"
@@ -125,6 +128,9 @@ func TestOnRivalReportsOnlyAForeignLeaderThatDialsAFormerID(t *testing.T) {
 		"the caller is in the same cluster": {
 			hello: hello{cluster: clusterID, from: node1, to: formerID, isLeader: true},
 		},
+		"the caller is not a member of its cluster": {
+			hello: hello{cluster: otherClusterID, from: nonMemberIdentity(Identity{}).Self, to: formerID, isLeader: true},
+		},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -145,6 +151,34 @@ func TestOnRivalReportsOnlyAForeignLeaderThatDialsAFormerID(t *testing.T) {
 
 				assert.Equal(t, test.wantRival, reported)
 			})
+		})
+	}
+}
+
+func TestOnlyAMemberOfAReplacedClusterHearsOfTheReplacement(t *testing.T) {
+	recovered := Identity{Cluster: clusterID, Self: "node2.9a5c091e"}
+	tests := map[string]struct {
+		replaces     []string
+		to           raft.NodeID
+		wantReplaced bool
+	}{
+		"the server was recovered out of the caller's cluster":       {replaces: []string{otherClusterID}, to: recovered.Self, wantReplaced: true},
+		"the server runs on a directory from before its recovery":    {to: recovered.Self},
+		"the caller expects another member at the recovered address": {replaces: []string{otherClusterID}, to: "node3.770a783b"},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			h := hello{cluster: otherClusterID, from: node1, to: test.to}
+			request := bufio.NewReader(bytes.NewReader(h.encode(newestVersion)))
+			var reply bytes.Buffer
+
+			_, _, serverErr := serverHandshake(&reply, request, recovered, raft.OldestVersion, test.replaces...)
+			err := awaitWelcome(bufio.NewReader(&reply), h, newestVersion)
+
+			require.Error(t, serverErr)
+			_, isReplaced := errors.AsType[replacedError](err)
+			assert.Equal(t, test.wantReplaced, isReplaced)
+			assert.ErrorAs(t, err, new(*RefusedError))
 		})
 	}
 }

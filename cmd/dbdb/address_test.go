@@ -33,7 +33,7 @@ func TestWrongAdvertisedHostStopsNoCluster(t *testing.T) {
 
 		for _, n := range []*testNode{node3, node2} {
 			n.shutDown()
-			n.start("--advertise-host", wrongHost, "--log-level=debug").awaitReady()
+			n.start(n.movedFlag(), "--advertise-host", wrongHost, "--log-level=debug").awaitReady()
 			testkit.Eventually(t, "the update is retried", func() bool {
 				return strings.Count(n.log.String(), "is its --advertise-host correct?") > 1
 			})
@@ -105,8 +105,9 @@ func TestLeaderFindsMajorityThatMoved(t *testing.T) {
 			"node1 must have the longest log, so that only it can win an election: %s", body)
 
 		for _, n := range []*testNode{node2, node3} {
+			moved := n.movedFlag()
 			n.raftPort, n.httpPort = m.freePort(), m.freePort()
-			n.start()
+			n.start(moved)
 		}
 
 		node1.awaitReady()
@@ -124,7 +125,7 @@ func TestAddressUpdateWaitsForLeader(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, node2 := m.stoppedPair()
 
-		moved := node2.clone().start("--join", node1.addr(), "--join-timeout=1ms")
+		moved := node2.clone().start(node2.movedFlag(), "--join", node1.addr(), "--join-timeout=1ms")
 		moved.awaitLog(addressOutdated)
 		node1.start()
 		moved.awaitLog(addressUpdated)
@@ -140,7 +141,7 @@ func TestAddressUpdateWaitsUntilAddressIsFree(t *testing.T) {
 		node2.httpPort, node3.httpPort = m.freePort(), node2.httpPort
 		// The leader rejects the wrong host, so node2's old address, which node3 now uses, stays in the
 		// configuration.
-		node2.start("--advertise-host", wrongHost).awaitReady()
+		node2.start(node2.movedFlag(), "--advertise-host", wrongHost).awaitReady()
 		node3.start("--log-level=debug").awaitLog("has the address of node2")
 
 		node2.shutDown()
@@ -153,16 +154,17 @@ func TestAddressUpdateWaitsForOldProcessUntilJoinTimeout(t *testing.T) {
 		_, _, node3 := m.newTrio()
 		node3.shutDown()
 		clone := node3.clone()
-		// The clone lacks this token, so its check at startup cannot see that node3 is running.
-		node3.start("--token-file", writeKey(t)).awaitReady()
+		node3.start().awaitReady()
+		// The clone cannot connect to node3, so its check at startup cannot see that node3 is running.
+		clone.machine = m.unableToReach(node3.addr(), node3.raftAddr())
 
 		rejection := fmt.Sprintf("node3 is still running at localhost:%d: is its data directory used twice?",
 			node3.raftPort)
-		clone.start("--join-timeout=300ms")
+		clone.start(node3.movedFlag(), "--join-timeout=300ms")
 		clone.awaitFailure(exitData, "%s Stop that process before starting the node at localhost:%d", rejection,
 			clone.raftPort)
 
-		clone.start("--log-level=debug").awaitLog(rejection)
+		clone.start(node3.movedFlag(), "--log-level=debug").awaitLog(rejection)
 		node3.shutDown()
 		clone.awaitLog(addressUpdated)
 	})

@@ -228,7 +228,7 @@ func TestHTTPHalfCloseStillWaitsForALeader(t *testing.T) {
 	onEveryWire(t, func(t *testing.T, w wire) {
 		n := w.newNode("node2").start(append(w.nodeFlags, "--join", w.freeAddr())...)
 		defer n.shutDown()
-		n.awaitLog(" starts")
+		time.Sleep(5 * time.Second) // During a node's first seconds, requests wait longer.
 
 		begin := time.Now()
 		w.send(n, w.request("GET /get?key=x", ""), thenHalfClose)

@@ -121,6 +121,7 @@ func TestRecoverNamesAnotherRunningSurvivor(t *testing.T) {
 	})
 }
 
+// Without --overrule, the leftover node would halt.
 func TestLeftoverNodeReportsTheRecoveredCluster(t *testing.T) {
 	for name, hasPeers := range map[string]bool{"with --peers": true, "with --join": false} {
 		t.Run(name, func(t *testing.T) {
@@ -134,9 +135,9 @@ func TestLeftoverNodeReportsTheRecoveredCluster(t *testing.T) {
 				awaitOneCluster(t, recovered, nodes[2], nodes[3], nodes[4])
 
 				if hasPeers {
-					leftover.start(peersFlag(nodes...)).awaitSummary("Split brain: node2 is in cluster ")
+					leftover.start(recovered.overruleFlag(), peersFlag(nodes...)).awaitSummary("Split brain: node2 is in cluster ")
 				} else {
-					leftover.start("--join", recovered.addr()).awaitSummary("node1, node3, node4 and node5 belong to another cluster.")
+					leftover.start(recovered.overruleFlag(), "--join", recovered.addr()).awaitSummary("node1, node3, node4 and node5 belong to another cluster.")
 				}
 				status := m.statusAt(leftover)
 				leftover.shutDown()

@@ -4,7 +4,9 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 
@@ -60,6 +62,18 @@ func virtualMachine(t *testing.T) *machine {
 		return lastPort
 	}
 	return m
+}
+
+// unableToReach returns the same machine, for a process whose connections to these addresses are refused.
+func (m *machine) unableToReach(addrs ...string) *machine {
+	limited := *m
+	limited.dial = func(ctx context.Context, addr string) (net.Conn, error) {
+		if slices.Contains(addrs, addr) {
+			return nil, syscall.ECONNREFUSED
+		}
+		return m.dial(ctx, addr)
+	}
+	return &limited
 }
 
 // resolve replaces the names that a machine has for itself with the address of the simulated host.

@@ -13,7 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// This file tests what nodes and clients do if a majority that was given up as lost starts again with its data.
+// This file tests what nodes and clients do if a majority that was given up as lost starts again with its data, and
+// serves. That takes --overrule, or a release that does not halt. halt_test.go has the usual case.
 
 // clientSettles is enough time for a client to poll its endpoints several times.
 const clientSettles = time.Minute
@@ -66,6 +67,14 @@ func revive(nodes ...*testNode) {
 	}
 }
 
+// reviveBeside starts nodes of the old cluster so that they serve beside the running, recovered node.
+func reviveBeside(recovered *testNode, nodes ...*testNode) {
+	startAll(nodes, recovered.overruleFlag())
+	for _, n := range nodes {
+		n.awaitReady()
+	}
+}
+
 // growBy adds new voters to the cluster of n.
 func (n *testNode) growBy(names ...string) (added []*testNode) {
 	voters := n.voters() + len(names)
@@ -85,7 +94,7 @@ func TestClientStaysWithTheRecoveredCluster(t *testing.T) {
 		node3.recoverAlone()
 		require.Equal(t, "node3", settledX(t, c))
 
-		revive(node1, node2)
+		reviveBeside(node3, node1, node2)
 
 		assert.Equal(t, "node3", settledX(t, c))
 	})
@@ -100,7 +109,7 @@ func TestClientThatBeganInTheRecoveredClusterStaysThere(t *testing.T) {
 		c := m.newClient(node1, node2, node3)
 		require.Equal(t, "node3", settledX(t, c))
 
-		revive(node1, node2)
+		reviveBeside(node3, node1, node2)
 
 		assert.Equal(t, "node3", settledX(t, c))
 	})
@@ -137,7 +146,7 @@ func TestRecoveredClusterWithoutAQuorumHoldsNoClient(t *testing.T) {
 				node4 := node3.growBy("node4")[0]
 				require.Equal(t, "node3", settledX(t, c))
 
-				revive(node1, node2)
+				reviveBeside(node3, node1, node2)
 				if isConfigured {
 					node4.shutDown()
 				} else {
@@ -166,6 +175,22 @@ func TestClientLeavesTheOldClusterOnceMostEndpointsBelongToTheRecoveredOne(t *te
 		revive(node3, node4)
 
 		assert.Equal(t, "node3", settledX(t, c))
+	})
+}
+
+func TestClientWithOneEndpointStaysWhileItsClusterServesElsewhere(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, node2, _ := m.servingTrio()
+		c := m.newClient(node1)
+		require.Equal(t, "node1", settledX(t, c))
+		node2.remove("node1")
+		node1.shutDown()
+
+		stranger := m.newNode("stranger")
+		stranger.httpPort = node1.httpPort
+		checkServing(t, stranger.start("--bootstrap").awaitReady())
+
+		assert.Equal(t, "node1", settledX(t, c))
 	})
 }
 
@@ -199,7 +224,7 @@ func TestBothClustersReportTheReturnOfTheMajority(t *testing.T) {
 		node3.recoverAlone()
 		node4 := node3.growBy("node4")[0]
 
-		revive(node1, node2)
+		reviveBeside(node3, node1, node2)
 
 		reports := map[*testNode]string{
 			node1: "^Split brain: node[12] leads this cluster, but node3 was recovered into another cluster",
@@ -229,7 +254,7 @@ func TestReportEndsWhenTheOldClusterHasNoLeader(t *testing.T) {
 		node1, node2, node3 := m.servingTrio()
 		shutDownAll(node1, node2, node3)
 		node3.recoverAlone()
-		revive(node1, node2)
+		reviveBeside(node3, node1, node2)
 		node3.awaitSummary("Split brain")
 
 		node2.shutDown()

@@ -75,6 +75,11 @@ func hostPort(host string, port int) string { return net.JoinHostPort(host, strc
 
 func (n *testNode) addr() string { return hostPort("localhost", n.httpPort) }
 
+func (n *testNode) raftAddr() string { return hostPort("localhost", n.raftPort) }
+
+// movedFlag confirms that a node has moved away from the present address of n.
+func (n *testNode) movedFlag() string { return "--moved-from=" + n.raftAddr() }
+
 // start runs the node; it is stopped at the end of the test.
 func (n *testNode) start(args ...string) *testNode {
 	required := []string{

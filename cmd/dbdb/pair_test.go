@@ -13,14 +13,14 @@ import (
 
 // This file tests what the nodes advise in a cluster of two, where one failure leaves no quorum.
 
-// wipedFounder returns a pair whose node1 has lost its data, and has started a second cluster.
+// wipedFounder returns a pair whose node1 has lost its data, and has started a second cluster while node2 was down.
 func (m *machine) wipedFounder(t *testing.T) (node1, node2 *testNode) {
 	node1, node2 = m.newPair()
 	checkServing(t, node1, node2)
-	node1.shutDown()
+	shutDownAll(node1, node2)
 	require.NoError(t, os.RemoveAll(node1.dir))
-	node2.awaitLog("waiting for a quorum") // Until then, node2 may still lead.
 	node1.start("--bootstrap").awaitReady()
+	node2.start("--join", node1.addr())
 	node1.awaitLog("split brain: node1 is in cluster ")
 	return node1, node2
 }

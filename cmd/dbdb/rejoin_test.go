@@ -88,7 +88,7 @@ func TestRemovedMemberThatMovedDoesNotReturnByItself(t *testing.T) {
 		node3.shutDown()
 		node1.remove("node3")
 
-		moved := node3.clone().start("--log-level=debug")
+		moved := node3.clone().start(node3.movedFlag(), "--log-level=debug")
 		moved.awaitLog("level=WARN msg=\"node3 was removed at index ")
 		const rejection = `err="no such member`
 		moved.awaitLog(rejection)

@@ -67,8 +67,8 @@ func TestStatusOfAnOldCopyBeginsWithItsCause(t *testing.T) {
 		checkServing(t, node1, node2, node3.start().awaitReady())
 
 		node3.shutDown()
-		node3.withDataDir(oldCopy).start().awaitLog("node3 lost entries")
+		node3.withDataDir(oldCopy).start().awaitLog("lost entries")
 
-		assert.Regexp(t, "^node3 lost entries .*\nStorage: unknown", node3.printedStatus())
+		assert.Regexp(t, "^node3 has halted, because it has lost entries ", node3.printedStatus())
 	})
 }

@@ -46,6 +46,8 @@ type StatusReply struct {
 	// SplitBrain is a warning that is set if nodes in this node's --peers, or its former peers, belong to
 	// another cluster.
 	SplitBrain string `json:"splitBrain,omitempty"`
+	// Halted is set if this node will not vote or serve until an operator acts. It has the reason and the next step.
+	Halted string `json:"halted,omitempty"`
 	// Forming names the nodes that a new cluster is still waiting for. The cluster rejects writes
 	// until a majority of --peers are voters.
 	Forming string `json:"forming,omitempty"`
@@ -78,6 +80,9 @@ type CatchingUp struct {
 
 // Check is the result of a health or readiness check. Reason is empty if the check passed.
 type Check struct{ Name, Reason string }
+
+// HaltedCheck names the only readiness check of a node that has halted.
+const HaltedCheck = "halted"
 
 // Ready reports whether all checks passed.
 func Ready(checks []Check) bool {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"runtime/debug"
 	"strings"
 
@@ -22,6 +23,18 @@ var (
 // Explain converts an error into the response for a client. An unexpected error is logged, and the
 // client does not get its text, because the text may name files or addresses.
 func (s *Server) Explain(err error) *api.Problem {
+	p := s.problemOf(err)
+	if p.Status != http.StatusServiceUnavailable {
+		return p
+	}
+	// A request that was waiting when the node halted has failed in some other way, but the halt is the cause.
+	if info := s.backend.Info(); info.Halted {
+		return api.NotMember.Because("%s", info.Waits)
+	}
+	return p
+}
+
+func (s *Server) problemOf(err error) *api.Problem {
 	if p, ok := errors.AsType[*api.Problem](err); ok {
 		return p
 	}

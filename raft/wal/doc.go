@@ -38,6 +38,7 @@
 //	    LOCK                         locked with flock while a process uses the directory
 //	    identity.json                the node's name, its instance ID and its cluster's ID
 //	    forming.json                 only while a new cluster waits for its initial nodes
+//	    notes.json                   only on a node that was recovered or has halted
 //	    wal/
 //	        0000000000000001.wal     the segments of the WAL, numbered in hexadecimal
 //	        0000000000000002.wal

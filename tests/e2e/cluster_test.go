@@ -31,6 +31,7 @@ func startCluster(t testing.TB, n int) []*server {
 	t.Helper()
 	needsFastMachine(t)
 	servers := newCluster(t, n)
+	servers[0].flags("--bootstrap", "--peers", servers[0].address()) // A node that lists itself does not listen for 2 s.
 	startAll(servers)
 	return servers
 }

@@ -30,13 +30,17 @@ func (s *server) raftAddress(local string) string {
 	return self.RaftAddr
 }
 
+// derivesHost reports whether neither --advertise-host nor --bind names a host.
+func (c Config) derivesHost() bool {
+	return c.AdvertiseHost == "" && net.ParseIP(c.Bind).IsUnspecified()
+}
+
 // mayAdvertise reports whether this node may take its host from addr. That requires that addr is in --peers,
-// and that neither --advertise-host nor --bind names a host. The port must also be this node's HTTP port: a
+// and that the node derives its host. The port must also be this node's HTTP port: a
 // different port implies port forwarding, which may not cover the Raft port.
 func (s *server) mayAdvertise(addr string) bool {
 	_, port, _ := net.SplitHostPort(addr)
-	hasNoHost := s.cfg.AdvertiseHost == "" && net.ParseIP(s.cfg.Bind).IsUnspecified()
-	return hasNoHost && port == strconv.Itoa(s.cfg.HTTPPort) && slices.Contains(s.cfg.Peers, addr)
+	return s.cfg.derivesHost() && port == strconv.Itoa(s.cfg.HTTPPort) && slices.Contains(s.cfg.Peers, addr)
 }
 
 // noteListedAddress records that this node has reached itself at addr. Of several such addresses, the

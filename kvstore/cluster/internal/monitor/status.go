@@ -38,6 +38,9 @@ func (mon *Monitor) Status(info Info) api.StatusReply {
 		Storage:         new(mon.storage(info)),
 		Certificate:     mon.certificate.Load(),
 	}
+	if info.Halted {
+		status.Halted = info.Waits
+	}
 	if HasLeader(info) {
 		status.Leader = info.Leader.Name()
 	}

@@ -1,0 +1,90 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// This file tests that a copy of a member's data directory does not run as that member.
+
+func TestOtherTokensDoNotHideTheRunningOriginal(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, node2 := m.stoppedPair()
+		copied := node2.clone()
+		startAll([]*testNode{node1, node2}, "--token-file", writeKey(t))
+		node2.awaitReady()
+
+		copied.start(node2.movedFlag(), "--token-file", writeKey(t))
+
+		assert.Equal(t, exitData, copied.awaitExit())
+		assert.Contains(t, copied.log.String(), "node2 is already running at "+node2.raftAddr())
+	})
+}
+
+func TestMemberRefusesAnotherRaftPortWithoutMovedFrom(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		_, node2 := m.stoppedPair()
+
+		copied := node2.clone().start()
+
+		copied.awaitFailure(exitData, "%s belongs to the member at %s, but the flags put this node at %s. "+
+			"If the node has moved, add --moved-from %[2]s. If the directory is a copy, do not start it, "+
+			"because it could take over the original's cluster: to copy the keys, use dbdb export and dbdb import",
+			copied.dir, node2.raftAddr(), copied.raftAddr())
+	})
+}
+
+func TestMemberRefusesAnotherExplicitHostWithoutMovedFrom(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		_, node2 := m.stoppedPair()
+
+		for _, flag := range []string{"--bind", "--advertise-host"} {
+			node2.start(flag, otherHost.String())
+
+			assert.Equal(t, exitData, node2.awaitExit(), flag)
+			assert.Contains(t, node2.log.String(), "add --moved-from "+node2.raftAddr())
+		}
+	})
+}
+
+func TestFlagsThatKeepTheRaftAddressNeedNoMovedFrom(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, node2 := m.newPair()
+		node2.httpPort = m.freePort()
+
+		for _, flag := range []string{"--bind=127.0.0.1", "--advertise-host=LOCALHOST", "--bind=0.0.0.0"} {
+			node2.shutDown()
+			node2.start(flag).awaitReady()
+			checkServing(t, node2, node1)
+		}
+	})
+}
+
+func TestLeftoverMovedFromDoesNotLetACopyRun(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, node2 := m.stoppedPair()
+		node1.start()
+		moved := node2.clone().start(node2.movedFlag())
+		moved.awaitLog(addressUpdated)
+		checkServing(t, moved)
+		shutDownAll(node1, moved)
+
+		copied := moved.clone().start(node2.movedFlag())
+
+		assert.Equal(t, exitData, copied.awaitExit())
+	})
+}
+
+func TestRecoverOfARunningNodesCopyAdvisesAnExport(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		_, node2 := m.newPair()
+
+		code, _, stderr := node2.clone().runRecover("--yes")
+
+		require.Equal(t, exitData, code)
+		assert.Equal(t, "dbdb: node2 cannot be recovered: it is running, so this directory is a copy. Nothing was changed. "+
+			"Do not start the copy: to copy the keys, use dbdb export and dbdb import\n", stderr)
+	})
+}

@@ -1,0 +1,120 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"strings"
+
+	"dbdb/raft"
+	"dbdb/raft/wal"
+	"dbdb/rpc"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// This file has the checks that a node with data makes before it votes or serves.
+//
+// Two processes that vote as one member could elect two leaders in a term, and a file lock does not cover a copy of the
+// data directory. So a node looks for a running twin. The original may be down, so the node also compares its address
+// with the address that its cluster knows.
+
+// checkMembers asks all members at once. It fails if another process runs as this member, and it retires this node if
+// a member was recovered.
+func (s *server) checkMembers(ctx context.Context, id wal.Identity, c raft.Configuration) error {
+	self, _ := c.Member(id.NodeID())
+	var checks errgroup.Group
+	for _, m := range c.Members {
+		checks.Go(func() error { return s.checkMember(ctx, id.Cluster, self, m) })
+	}
+	if err := checks.Wait(); err != nil {
+		return err
+	}
+	return ctx.Err()
+}
+
+// checkMember asks the node at the addresses of m. This process cannot mistake itself for a twin, because its status
+// has no cluster ID yet.
+func (s *server) checkMember(ctx context.Context, ours string, self, m raft.Member) error {
+	probing, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	st, err := s.probe.status(probing, m.HTTPAddr)
+	if st.Cluster == ours {
+		return s.checkReportedTwin(ctx, self, responder{m.HTTPAddr, st})
+	}
+	// A node that is down or starting gets no call at its Raft port, where it would not reply.
+	_, hasNoAccess := errors.AsType[noAccessError](err)
+	isHidden := hasNoAccess && st.Name == ""
+	if !isHidden && st.Cluster == "" {
+		return nil
+	}
+
+	// The node has another cluster, or has not revealed its status. Its Raft port needs no token.
+	options := s.backend.rpc
+	options.OnReplaced = s.retire
+	err = options.Greet(probing, rpc.Identity{Cluster: ours, Self: m.ID}, m.RaftAddr)
+	if err == nil && m.ID == self.ID {
+		return s.duplicateError(m.Name(), m.RaftAddr)
+	}
+	return nil
+}
+
+// checkReportedTwin fails if a responder of this cluster is this member, or knows another address at which this member
+// runs.
+func (s *server) checkReportedTwin(ctx context.Context, self raft.Member, st responder) error {
+	if st.ID == string(self.ID) {
+		return s.duplicateError(self.Name(), self.RaftAddr)
+	}
+	for _, m := range st.Members {
+		if m.ID == string(self.ID) && m.HTTPAddr != self.HTTPAddr && s.probe.isRunning(ctx, m.ID, m.HTTPAddr) {
+			return s.duplicateError(m.Name, m.RaftAddr)
+		}
+	}
+	return nil
+}
+
+func (s *server) duplicateError(name, addr string) error {
+	return errorf(ErrData, "%s is already running at %s with a copy of data directory %s: stop it first, or set this copy aside and start a node with another name",
+		name, addr, s.cfg.DataDir)
+}
+
+// checkOwnAddress fails if the flags give this member another Raft address than its configuration has, unless the operator
+// confirms the move.
+//
+// A cluster's only member has no peers to mislead, so it needs no confirmation. But another cluster may know the new
+// address, so the node listens there first. That includes the first start after dbdb recover, which erases the port.
+func (s *server) checkOwnAddress(ctx context.Context, id wal.Identity, c raft.Configuration) error {
+	self, isMember := c.Member(id.NodeID())
+	if !isMember {
+		return nil
+	}
+	host, _, _ := net.SplitHostPort(self.RaftAddr)
+	if !s.cfg.derivesHost() { // A derived host may change by itself, as when a container restarts.
+		host, _ = advertised(s.cfg, "")
+	}
+	addr := hostPort(host, s.cfg.RaftPort)
+	switch {
+	case isSameAddress(addr, self.RaftAddr):
+		return nil
+	case len(c.Members) == 1:
+		return s.listenAsOnlyMember(ctx)
+	case isSameAddress(s.cfg.MovedFrom, self.RaftAddr):
+		return nil
+	}
+	return errorf(ErrData, "%s belongs to the member at %s, but the flags put this node at %s. If the node has moved, add --moved-from %[2]s. "+
+		"If the directory is a copy, do not start it, because it could take over the original's cluster: %[4]s",
+		s.cfg.DataDir, self.RaftAddr, addr, copyAdvice)
+}
+
+// copyAdvice says how to make a second cluster with the same keys, such as one for staging.
+const copyAdvice = "to copy the keys, use dbdb export and dbdb import"
+
+// isSameAddress compares two addresses without a lookup. It ignores case, and how each spells localhost.
+func isSameAddress(a, b string) bool {
+	hostA, portA, _ := net.SplitHostPort(strings.ToLower(a))
+	hostB, portB, _ := net.SplitHostPort(strings.ToLower(b))
+	localhost := []string{"localhost", "127.0.0.1", "::1"}
+	areLocal := slices.Contains(localhost, hostA) && slices.Contains(localhost, hostB)
+	return portA == portB && (hostA == hostB || areLocal)
+}
