@@ -95,6 +95,18 @@ func TestSampleAlertsFire(t *testing.T) {
 `)
 }
 
+func TestAlertNamesAHaltedNodeAtOnce(t *testing.T) {
+	testAlerts(t, `
+  - interval: 1m
+    input_series:
+      - {series: 'dbdb_halted{instance="node1"}', values: '0 1'}
+      - {series: 'dbdb_halted{instance="node2"}', values: '0 0'}
+    alert_rule_test:
+      - {alertname: DbdbHalted, eval_time: 0m}
+      - {alertname: DbdbHalted, eval_time: 1m, exp_alerts: [{exp_labels: {instance: node1}}]}
+`)
+}
+
 // Prometheus no longer scrapes node3. In minute 6, no node leads. Then node2 leads, and for a minute node1
 // believes that it leads too. In minute 10, node3 returns.
 func TestAlertForADroppedMemberOutlastsAnElection(t *testing.T) {
