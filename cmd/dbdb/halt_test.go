@@ -2,9 +2,11 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -183,6 +185,35 @@ func TestOneReusedAddressDoesNotStopATrio(t *testing.T) {
 		node1.awaitHalt("by accident")
 		checkServing(t, others...)
 	})
+}
+
+// The trio was started once on the wrong volumes, and its operator corrects that node by node.
+func TestRealClusterReturnsBesideAnAccidentalOne(t *testing.T) {
+	for _, pause := range []time.Duration{0, 300 * time.Millisecond, longAfter} {
+		t.Run(fmt.Sprint("with a pause of ", pause), func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T, m *machine) {
+				nodes, peers := m.newPeers()
+				startAll(nodes, peers)
+				awaitOneCluster(t, nodes...)
+				shutDownAll(nodes...)
+				for _, n := range nodes {
+					n.dir += ".wrong"
+				}
+				startAll(nodes, peers)
+				awaitOneCluster(t, nodes[2], nodes[1], nodes[0])
+
+				for _, n := range slices.Backward(nodes) { // node1, which leads the accidental cluster, comes last.
+					n.shutDown()
+					n.withDataDir(strings.TrimSuffix(n.dir, ".wrong")).start(peers)
+					time.Sleep(pause)
+				}
+
+				for _, n := range nodes {
+					n.awaitReady().requireX("node1")
+				}
+			})
+		})
+	}
 }
 
 func TestReplacementHaltsForTheOldLeaderOnlyWhileItIsAlone(t *testing.T) {
@@ -479,6 +510,19 @@ func TestStatusNamesAnAddressOfAnotherCluster(t *testing.T) {
 		assert.Equal(t, exitFailure, code)
 		assert.Equal(t, "bad", report.Summary.Level)
 		assert.Regexp(t, "^"+stranger.addr()+" belongs to another cluster, ", report.Summary.Text)
+	})
+}
+
+func TestStatusNamesAnotherClusterThatRejectsItsToken(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1 := m.newNode("node1").start("--bootstrap")
+		stranger := m.newNode("stranger").start("--bootstrap", "--token-file", writeKey(t)).awaitReady()
+		node1.awaitReady()
+
+		code, _, stderr := m.runOnce(nil, "status", "--http", stranger.addr()+","+node1.addr())
+
+		assert.Equal(t, exitFailure, code)
+		assert.Contains(t, stderr, stranger.addr()+" and "+node1.addr()+" belong to different clusters")
 	})
 }
 

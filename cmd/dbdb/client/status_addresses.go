@@ -71,3 +71,20 @@ func (r *report) addOutsiders(addresses []addressState) {
 	r.reply.Summary = api.Summary{Level: "bad", Text: text}
 	r.Body = cluster.JSON(r.reply)
 }
+
+// withOutsiders explains why there is no report, if a node that has halted or belongs to another cluster may have
+// rejected our token.
+func withOutsiders(err error, addresses []addressState) error {
+	var first addressState // the first address that has a cluster
+	for _, a := range addresses {
+		switch {
+		case a.halted != "":
+			err = fmt.Errorf("%w\n%s has halted: %s", err, a.addr, a.halted)
+		case first.cluster == "":
+			first = a
+		case a.cluster != "" && a.cluster != first.cluster:
+			err = fmt.Errorf("%w\n%s and %s belong to different clusters", err, first.addr, a.addr)
+		}
+	}
+	return err
+}

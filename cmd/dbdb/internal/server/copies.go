@@ -43,14 +43,15 @@ func (s *server) checkMember(ctx context.Context, ours string, self, m raft.Memb
 	if st.Cluster == ours {
 		return s.checkReportedTwin(ctx, self, responder{m.HTTPAddr, st})
 	}
-	// A node that is down or starting gets no call at its Raft port, where it would not reply.
+	// A node that is down, or has said that it has no cluster, gets no call at its Raft port, where it would not reply.
 	_, hasNoAccess := errors.AsType[noAccessError](err)
-	isHidden := hasNoAccess && st.Name == ""
+	hasSentStatus := st.Name != ""
+	isHidden := hasNoAccess && !hasSentStatus
 	if !isHidden && st.Cluster == "" {
 		return nil
 	}
 
-	// The node has another cluster, or has not revealed its status. Its Raft port needs no token.
+	// The node has another cluster, or hides its status behind a token or a certificate. Its Raft port needs neither.
 	options := s.backend.rpc
 	options.OnReplaced = s.retire
 	err = options.Greet(probing, rpc.Identity{Cluster: ours, Self: m.ID}, m.RaftAddr)

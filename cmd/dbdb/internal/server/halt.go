@@ -50,13 +50,15 @@ func describeHalt(h wal.Halt, keys string) string {
 	}
 	return fmt.Sprintf(`%s. This node may have writes that the other cluster lacks, so delete nothing. `+
 		`Save %s with "dbdb export --data-dir <its directory> --to <file>", and read "Two clusters" in the manual's recovery.md. `+
-		"To keep this node's cluster instead, stop the other cluster, and restart this node with --overrule %.8s", h.Why, keys, h.For)
+		"To keep this node's cluster instead, stop the other cluster, set that cluster's data aside, and restart this node with --overrule %.8s",
+		h.Why, keys, h.For)
 }
 
 // replacementAdvice tells the operator how to replace a node whose data does not fit its cluster. The data is only
 // set aside, because it may be the best copy that is left. The removal needs a quorum.
 func replacementAdvice(name string) string {
-	return fmt.Sprintf(`Stop this node, run "dbdb members remove %s" on another one, set this node's data aside, and start it with --join. %s`,
+	return fmt.Sprintf(`stop this node, run "dbdb members remove %s" on another one, set this node's data aside, `+
+		"and start it with --join, in place of any --bootstrap. %s",
 		name, cluster.RecoveryAdvice)
 }
 
@@ -76,7 +78,7 @@ func (s *server) haltIfEntriesAreLost(ctx context.Context, m *membership) {
 
 func lostEntriesReason(name string) string {
 	return name + " has halted, because it has lost entries that it had acknowledged: its data directory is an old copy, " +
-		"or its disk lost writes. " + replacementAdvice(name)
+		"or its disk lost writes. To replace it, " + replacementAdvice(name)
 }
 
 // saveHalt records a durable halt, if there is one. A failure does not end the process, which would serve again after

@@ -30,7 +30,7 @@ func (s *server) listenAsFounder(ctx context.Context) error {
 		s.haltForCaller(id, fmt.Sprintf("%[1]s has halted, and creates no cluster, because %[2]s of cluster %.8[3]s calls it as a member. "+
 			"If %[1]s ran in another folder or with another --data-dir, restart it as before. "+
 			"If you want a new, empty cluster, stop the old nodes, and restart %[1]s. "+
-			"If its data is lost, replace it. %[4]s", s.cfg.NodeID, peer.Name(), id, replacementAdvice(s.cfg.NodeID)))
+			"If its data is lost, %[4]s", s.cfg.NodeID, peer.Name(), id, replacementAdvice(s.cfg.NodeID)))
 	}
 	return s.listenWith(ctx, rejecting)
 }
@@ -43,7 +43,7 @@ func (s *server) listenAsOnlyMember(ctx context.Context) error {
 	rejecting.OnRival = func(id string, leader raft.NodeID) {
 		s.haltForCaller(id, fmt.Sprintf("%[1]s has halted, because a working cluster counts it as a member: %[2]s leads cluster %.8[3]s. "+
 			"If %[1]s must replace that cluster, stop the cluster's nodes, and restart %[1]s. "+
-			"Otherwise %[1]s must return to it. %[4]s", s.cfg.NodeID, leader.Name(), id, replacementAdvice(s.cfg.NodeID)))
+			"Otherwise %[4]s", s.cfg.NodeID, leader.Name(), id, replacementAdvice(s.cfg.NodeID)))
 	}
 	rejecting.OnFormerLeader = rejecting.OnRival
 	return s.listenWith(ctx, rejecting)
@@ -69,7 +69,7 @@ func (s *server) listenWith(ctx context.Context, rejecting *rpc.Server) error {
 	what := fmt.Sprintf("%s listens for %v, in case another cluster counts it as a member", s.cfg.NodeID, listenTime)
 	s.backend.waitFor(what)
 	s.log.Info(what)
-	s.letRequestsOutlastListening()
+	s.letRequestsOutlastListening(ctx)
 
 	var serveErr error
 	var serving sync.WaitGroup
@@ -87,6 +87,8 @@ func (s *server) listenWith(ctx context.Context, rejecting *rpc.Server) error {
 }
 
 // letRequestsOutlastListening gives the requests that arrive now their usual time to find a leader, after listenTime.
-func (s *server) letRequestsOutlastListening() {
+// They must not delay a shutdown, so the extra time ends with ctx.
+func (s *server) letRequestsOutlastListening(ctx context.Context) {
 	s.backend.waitUntil.Store(new(time.Now().Add(listenTime + cluster.LeaderWait)))
+	context.AfterFunc(ctx, func() { s.backend.waitUntil.Store(new(time.Time)) })
 }
