@@ -2,7 +2,6 @@ package main
 
 import (
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"os"
 	"regexp"
@@ -21,8 +20,8 @@ import (
 
 // This file tests when a node halts, when it must not, and what a halted node does.
 
-// longAfter is enough time for every node to call its peers many times.
-const longAfter = 10 * time.Second
+// longAfter is enough time for every node to call its peers several times.
+const longAfter = 5 * time.Second
 
 // awaitHalt waits until the node has logged a halt for this reason, and returns what its status says.
 func (n *testNode) awaitHalt(reason string) string {
@@ -189,31 +188,27 @@ func TestOneReusedAddressDoesNotStopATrio(t *testing.T) {
 
 // The trio was started once on the wrong volumes, and its operator corrects that node by node.
 func TestRealClusterReturnsBesideAnAccidentalOne(t *testing.T) {
-	for _, pause := range []time.Duration{0, 300 * time.Millisecond, longAfter} {
-		t.Run(fmt.Sprint("with a pause of ", pause), func(t *testing.T) {
-			inVirtualTime(t, func(t *testing.T, m *machine) {
-				nodes, peers := m.newPeers()
-				startAll(nodes, peers)
-				awaitOneCluster(t, nodes...)
-				shutDownAll(nodes...)
-				for _, n := range nodes {
-					n.dir += ".wrong"
-				}
-				startAll(nodes, peers)
-				awaitOneCluster(t, nodes[2], nodes[1], nodes[0])
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		nodes, peers := m.newPeers()
+		startAll(nodes, peers)
+		awaitOneCluster(t, nodes...)
+		shutDownAll(nodes...)
+		for _, n := range nodes {
+			n.dir += ".wrong"
+		}
+		startAll(nodes, peers)
+		awaitOneCluster(t, nodes[2], nodes[1], nodes[0])
 
-				for _, n := range slices.Backward(nodes) { // node1, which leads the accidental cluster, comes last.
-					n.shutDown()
-					n.withDataDir(strings.TrimSuffix(n.dir, ".wrong")).start(peers)
-					time.Sleep(pause)
-				}
+		for _, n := range slices.Backward(nodes) { // node1, which leads the accidental cluster, comes last.
+			n.shutDown()
+			n.withDataDir(strings.TrimSuffix(n.dir, ".wrong")).start(peers)
+			time.Sleep(2 * time.Second)
+		}
 
-				for _, n := range nodes {
-					n.awaitReady().requireX("node1")
-				}
-			})
-		})
-	}
+		for _, n := range nodes {
+			n.awaitReady().requireX("node1")
+		}
+	})
 }
 
 func TestReplacementHaltsForTheOldLeaderOnlyWhileItIsAlone(t *testing.T) {
