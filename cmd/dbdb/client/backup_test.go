@@ -86,13 +86,43 @@ func TestImportIgnoresEmptyFields(t *testing.T) {
 
 func TestExactImportReportsAndKeepsSkippedKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := nodeWith(t, "a", "b", "c")
-		edited := regexp.MustCompile(`"key":"[bc]"`).ReplaceAllString(n.ok("export"), `$0,"ttl":5`)
+		n := nodeWith(t, "a")
+		n.ok("set", "b", "1", "--ttl", "60s")
+		n.ok("set", "c", "1", "--ttl", "60s")
 
-		stderr := n.pipeExits(exitOK, edited, "import", "--exact")
+		stderr := n.pipeExits(exitOK, n.ok("export"), "import", "--exact")
 
 		assert.Contains(t, stderr, "skipped 2, starting at line 2")
 		assert.Equal(t, "a b c", n.keys())
+	})
+}
+
+func TestExactImportRevivesNoLock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodeWith(t, "a")
+		n.ok("set", "lock", "web1", "--ttl", "60s")
+		backup := n.ok("export")
+		n.ok("del", "lock")
+		n.ok("set", "later", "1")
+
+		stderr := n.pipeExits(exitOK, backup, "import", "--exact")
+
+		assert.Contains(t, stderr, "skipped 1, starting at line 2")
+		assert.Equal(t, "a", n.keys())
+	})
+}
+
+// A permanent key in the place of a lock would block that lock for ever.
+func TestExactImportDeletesAKeyThatHasLostItsTTL(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodeWith(t, "a")
+		n.ok("set", "lock", "web1", "--ttl", "60s")
+		backup := n.ok("export")
+		n.ok("set", "lock", "by mistake")
+
+		n.pipeExits(exitOK, backup, "import", "--exact")
+
+		assert.Equal(t, "a", n.keys())
 	})
 }
 

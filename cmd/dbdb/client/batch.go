@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"dbdb/cmd/dbdb/internal/backup"
 	dbdb "dbdb/httpapi/client"
 
 	"golang.org/x/sync/errgroup"
@@ -61,22 +62,22 @@ func (b *batcher) endRound(lastLine int) error {
 	return b.requests.Wait()
 }
 
-// add appends an entry to the current batch. The entry's line number is for error messages.
-func (b *batcher) add(ctx context.Context, line int, key string, entry rawEntry) error {
-	if b.keys[key] || len(b.keys) == roundKeys {
-		if err := b.endRound(line - 1); err != nil {
+// add appends a key to the current batch.
+func (b *batcher) add(ctx context.Context, line backup.Line) error {
+	if b.keys[line.Key] || len(b.keys) == roundKeys {
+		if err := b.endRound(line.Number - 1); err != nil {
 			return err
 		}
 		b.beginRound(ctx)
 	}
-	b.keys[key] = true
+	b.keys[line.Key] = true
 
-	operation := entry.operation(`"op":"set"`)
+	operation := line.Raw.Operation(`"op":"set"`)
 	if b.size+len(operation) > batchBytes {
-		b.send(line - 1)
+		b.send(line.Number - 1)
 	}
 	if len(b.operations) == 0 {
-		b.firstLine = line
+		b.firstLine = line.Number
 	}
 	b.operations = append(b.operations, operation)
 	b.size += len(operation) + len(",")

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 
+	"dbdb/cmd/dbdb/internal/backup"
 	dbdb "dbdb/httpapi/client"
 	"dbdb/kvstore"
 )
@@ -53,12 +54,12 @@ func newCreator(c *client, count *counter) *creator {
 	return &creator{client: c, count: count}
 }
 
-func (c *creator) add(ctx context.Context, line int, key string, entry rawEntry) error {
-	if len(key) > kvstore.MaxKeyBytes { // The key might not fit into the URL of a lookup.
-		return fmt.Errorf("line %d: the key is larger than %d bytes", line, kvstore.MaxKeyBytes)
+func (c *creator) add(ctx context.Context, line backup.Line) error {
+	if len(line.Key) > kvstore.MaxKeyBytes { // The key might not fit into the URL of a lookup.
+		return fmt.Errorf("line %d: the key is larger than %d bytes", line.Number, kvstore.MaxKeyBytes)
 	}
-	operation := entry.operation(`"op":"set","if":0`)
-	c.pending = append(c.pending, creation{line: line, key: key, operation: operation})
+	operation := line.Raw.Operation(`"op":"set","if":0`)
+	c.pending = append(c.pending, creation{line: line.Number, key: line.Key, operation: operation})
 	c.pendingBytes += len(operation)
 	if c.pendingBytes < sortBytes {
 		return nil

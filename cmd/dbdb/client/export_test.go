@@ -311,14 +311,35 @@ func TestExportOfAnUnknownPrefixFails(t *testing.T) {
 	})
 }
 
-func TestExportOfOnlyExpiringKeysSaysWhyItIsEmpty(t *testing.T) {
+func TestExportIncludesKeysWithATTL(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
 		n.ok("set", "locks/a", "x", "--ttl", "60s")
 
-		stderr := n.exits(exitNotFound, "export", "locks/")
+		backup := n.ok("export", "locks/")
 
-		assert.Contains(t, stderr, `every key that begins with "locks/" has a TTL`)
+		assert.Regexp(t, `^{"key":"locks/a","value":"x","index":4,"ttl":60}\n.*"keyCount":1,`, backup)
+	})
+}
+
+func TestExportReplacesAnotherClustersBackupWithoutItsLocks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		old := nodeWith(t, "a")
+		old.ok("set", "lock", "web1", "--ttl", "60s")
+		path := testkit.TempFile(t, "all", old.ok("export"))
+
+		nodeWith(t, "a").ok("export", "--to", path)
+
+		assert.NotContains(t, readFile(t, path), "lock")
+	})
+}
+
+func TestExportOfOnlyALockKeepsAFileWithoutAMarker(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		n.ok("set", "lock", "web1", "--ttl", "60s")
+
+		n.assertExportKeeps(testkit.TempFile(t, "all", `{"key":"a","value":"1","index":4}`), "no keys")
 	})
 }
 

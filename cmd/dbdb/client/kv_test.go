@@ -280,7 +280,7 @@ func TestInputEndsWhenTheCommandIsInterrupted(t *testing.T) {
 	})
 }
 
-func TestKeyWithATTLIsShownAndNotBackedUp(t *testing.T) {
+func TestKeyWithATTLIsShownAndNotImported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
 		n.ok("set", "--ttl", "5m", "worker/7", "10.0.0.7")
@@ -289,13 +289,8 @@ func TestKeyWithATTLIsShownAndNotBackedUp(t *testing.T) {
 		assert.Regexp(t, `"ttl":300`, n.ok("get", "worker/7", "-o", "json"))
 		assert.Regexp(t, `\nworker/7 +\d+ +\(ttl 300s\) 10.0.0.7\nx +\d+ +,"ttl":\n$`, n.ok("list", "-o", "text"))
 
-		backup := n.ok("export")
-		assert.NotContains(t, backup, "worker/7")
-		assert.Contains(t, backup, `"x"`)
-
-		// A response of GET /v1/kv does include keys with a TTL, so import must skip them too.
 		other := newNode(t)
-		other.pipeExits(exitOK, `{"key":"lock","value":"web3","index":9,"ttl":10}`+"\n"+backup, "import")
+		other.pipeExits(exitOK, n.ok("export"), "import")
 		assert.Equal(t, "x\n", other.ok("list", "--keys"))
 	})
 }

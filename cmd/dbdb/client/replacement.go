@@ -1,15 +1,14 @@
 package client
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"math"
 	"os"
-	"regexp"
-	"strconv"
+
+	"dbdb/cmd/dbdb/internal/backup"
 )
 
 // This file decides whether an export may replace an earlier backup.
@@ -32,14 +31,14 @@ func checkReplacement(oldPath, exportPath string) error {
 	defer export.Close()
 
 	switch {
-	case old.cluster == export.cluster && old.index > export.index:
-		return fmt.Errorf("it is newer (index %d) than this export (index %d)", old.index, export.index)
-	case old.cluster == export.cluster && old.prefix == export.prefix:
+	case old.Cluster() == export.Cluster() && old.Index() > export.Index():
+		return fmt.Errorf("it is newer (index %d) than this export (index %d)", old.Index(), export.Index())
+	case old.Cluster() == export.Cluster() && old.Scope() == export.Scope():
 		return nil
-	case old.cluster == "": // The old file has no marker, but it may be a compressed or truncated backup.
+	case old.Cluster() == "": // The old file has no marker, but it may be a compressed or truncated backup.
 		keys := 0
 		err := export.eachKey(func(string) { keys++ })
-		if err != nil || keys > 0 || old.size == 0 {
+		if err != nil || keys > 0 || old.isEmpty() {
 			return err
 		}
 		return errors.New("this export has no keys")
@@ -50,78 +49,54 @@ func checkReplacement(oldPath, exportPath string) error {
 	}
 	err = export.eachKey(func(key string) { delete(lost, key) })
 	if err == nil && len(lost) > 0 {
-		return fmt.Errorf("it is a backup of cluster %s, and this export of cluster %s lacks %d of its keys", old.cluster, export.cluster, len(lost))
+		return fmt.Errorf("it is a backup of cluster %s, and this export of cluster %s lacks %d of its keys", old.Cluster(), export.Cluster(), len(lost))
 	}
 	return err
 }
 
-var (
-	sincePattern  = regexp.MustCompile(`"since":\s*"(\w+)-(\d+)"`)
-	prefixPattern = regexp.MustCompile(`"prefix":\s*("(?:\\.|[^"\\])*")`)
-)
-
-// backupFile is an open backup, with the fields of its marker.
+// backupFile is an open backup, with its marker.
 type backupFile struct {
 	*os.File
-	size    int64
-	cluster string // "" if there is no marker
-	index   uint64
-	prefix  string
+	backup.Marker
 }
 
-// openBackup opens a backup for reading. The caller must close it.
+// openBackup opens a backup for reading. The caller must close it. A failed read is an error, because a good backup
+// would otherwise count as a file without a marker, which almost any export may replace.
 func openBackup(path string) (*backupFile, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
-	b := &backupFile{File: f}
-	if err := b.readMarker(); err != nil {
+	marker, err := backup.PeekMarker(f)
+	if err != nil {
 		f.Close()
 		return nil, err
 	}
-	return b, nil
+	return &backupFile{f, marker}, nil
 }
 
-// readMarker reads the marker at the end of the file. A failed read is an error, because a good backup would
-// otherwise count as a file without a marker, which almost any export may replace.
-func (b *backupFile) readMarker() error {
+func (b *backupFile) isEmpty() bool {
 	info, err := b.Stat()
+	return err == nil && info.Size() == 0
+}
+
+// eachKey visits the keys that an import of the file would store. Keys with a TTL do not count: an old backup's locks
+// are meant to vanish, and a lock does not make an empty cluster worth keeping.
+func (b *backupFile) eachKey(visit func(key string)) error {
+	in, err := backup.NewReader(io.NewSectionReader(b, 0, math.MaxInt64))
 	if err != nil {
 		return err
 	}
-	b.size = info.Size()
-	buf := make([]byte, 8<<10) // This is enough for a marker with the longest prefix.
-	n, err := b.ReadAt(buf, max(0, b.size-int64(len(buf))))
-	if err != nil && err != io.EOF {
-		return err
-	}
-	tail := buf[:n]
-	for _, match := range sincePattern.FindAllStringSubmatch(string(tail), -1) {
-		b.cluster = match[1]
-		b.index, _ = strconv.ParseUint(match[2], 10, 64)
-	}
-	if match := prefixPattern.FindSubmatch(tail); match != nil {
-		// Releases differ in which characters they escape, so only decoded prefixes can be compared.
-		if json.Unmarshal(match[1], &b.prefix) != nil {
-			b.prefix = string(match[1]) // A damaged prefix must not count as the empty prefix.
+	for {
+		line, err := in.Next()
+		if err == io.EOF {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if !line.HasTTL() {
+			visit(line.Key)
 		}
 	}
-	return nil
-}
-
-// eachKey visits the keys that an import of the file would store.
-func (b *backupFile) eachKey(visit func(key string)) error {
-	in, err := newValueReader(io.NewSectionReader(b, 0, math.MaxInt64))
-	for err == nil {
-		var r record
-		err = in.next(&r)
-		if r.Key != "" && r.TTL == 0 {
-			visit(r.Key)
-		}
-	}
-	if err == io.EOF {
-		return nil
-	}
-	return err
 }

@@ -30,7 +30,7 @@ func (ref *reference) allows(r *Read, shown Entry, index uint64) bool {
 
 // allowsAbsence reports whether a read may lack a key whose version at an index is v.
 func (ref *reference) allowsAbsence(r *Read, v *version, index uint64) bool {
-	if !v.exists() || r.skipsKeyWithTTL(v.TTL) {
+	if !v.exists() {
 		return true
 	}
 	// The version cannot be gone at an index up to which another client has seen it.
@@ -65,7 +65,7 @@ func (ref *reference) firstDisallowed(r *Read, entries []Entry, index uint64) (m
 }
 
 // mayHaveVanished reports whether a version may have expired before a read, or a pending write may have hidden the key
-// from that read. Such a write deletes the key, or gives it a TTL that runs out or that makes a backup skip the key.
+// from that read. Such a write deletes the key, or gives it a TTL that runs out.
 func (ref *reference) mayHaveVanished(v *version, r *Read) bool {
 	readAt := r.latestEffect()
 	mayHaveExpired := func(setAt time.Duration, ttl int) bool {
@@ -77,7 +77,7 @@ func (ref *reference) mayHaveVanished(v *version, r *Read) bool {
 	return slices.ContainsFunc(ref.pending[v.Key], func(a pendingAction) bool {
 		// A condition that expects a later index may have held after another pending write.
 		conditionMayHold := a.Condition == nil || *a.Condition >= v.Index
-		hidesKey := a.Kind == DeleteKey || mayHaveExpired(a.call, a.TTL) || r.skipsKeyWithTTL(a.TTL)
+		hidesKey := a.Kind == DeleteKey || mayHaveExpired(a.call, a.TTL)
 		return a.call <= readAt && conditionMayHold && hidesKey
 	})
 }

@@ -11,7 +11,6 @@ package model
 //	stale x=a@5      A get need not show the latest writes.
 //	scan 5 x=a@5     A scan of all keys is current at index 5. It has a limit of two keys.
 //	page 5 x=a@5     A scan says that more keys follow.
-//	backup 5         A scan leaves out the keys that have a TTL.
 //	then 7 -x@6      A watch's batch at index 7 shows a deletion at index 6.
 //	reset 7 x=a@5    The watch's next batch is a whole state.
 //
@@ -42,7 +41,7 @@ func parseHistory(text string) *History {
 		switch verb {
 		case "ok", "slow", "failed", "unknown":
 			h.AddWrite(parseWrite(verb, op, index, keys))
-		case "get", "stale", "scan", "page", "backup":
+		case "get", "stale", "scan", "page":
 			h.AddView(parseRead(verb, op, index, keys))
 		case "then", "reset":
 			const firstRead = 0
@@ -86,8 +85,8 @@ func parseRead(verb string, op history.Op, index uint64, keys []string) *Read {
 	switch verb {
 	case "stale":
 		r.Stale = true
-	case "scan", "page", "backup":
-		r.Query = &Query{Limit: scanLimit, SkipTTLs: verb == "backup"}
+	case "scan", "page":
+		r.Query = &Query{Limit: scanLimit}
 		r.More = verb == "page"
 	case "then", "reset":
 		r.Query = &Query{}

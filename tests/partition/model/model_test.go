@@ -39,7 +39,6 @@ func TestModelAcceptsValidHistories(t *testing.T) {
 		// Conditions, TTLs, scans and watches have rules of their own.
 		{"conditions hold", "ok 2 x=a/0; ok 3 x=b/2"},
 		{"a key expires", "ok 2 x=brief; get x=brief@2; get -y; get -x; ok 4 x=a/0"},
-		{"a backup skips an unknown write's TTL", "ok 2 x=a; unknown x=brief; backup 3"},
 		{"a page ends early", "ok 2 x=a y=b; page 2 x=a@2"},
 		{"a watch shows every change", "scan 1; ok 2 x=a y=b; ok 3 -x -z; then 2 x=a@2 y=b@2; then 4 -x@3; then 4"},
 		{"a reset skips changes", "scan 1; ok 2 x=a; ok 3 x=b; reset 3 x=b@3"},

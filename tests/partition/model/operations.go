@@ -87,9 +87,6 @@ func (r *Read) latestEffect() time.Duration {
 	return r.Return
 }
 
-// skipsKeyWithTTL reports whether the read leaves out a key that has this TTL.
-func (r *Read) skipsKeyWithTTL(ttl int) bool { return ttl != 0 && r.Query != nil && r.Query.SkipTTLs }
-
 // A Query selects the keys of a scan or a watch.
 type Query struct {
 	Prefix   string
@@ -97,7 +94,6 @@ type Query struct {
 	After    string // Only the keys that sort after this key match.
 	Limit    int    // the most keys in a page, or 0 for no limit
 	KeysOnly bool   // The response leaves out the values.
-	SkipTTLs bool   // The response leaves out the keys that have a TTL, as a backup does.
 }
 
 // Contains reports whether a key is in the query's range.

@@ -29,8 +29,7 @@ func (m *model) noteMissingAtMarker(r *Read) {
 // noteMissing records that the read r found the version v gone, and checks that something can have removed v.
 func (m *model) noteMissing(r *Read, v *version) {
 	isAlreadyNoted := v.missedBy != nil
-	isMerelySkipped := r.skipsKeyWithTTL(v.TTL) // A backup leaves out the keys that have a TTL.
-	if !v.exists() || isAlreadyNoted || isMerelySkipped {
+	if !v.exists() || isAlreadyNoted {
 		return
 	}
 	v.missedBy = r

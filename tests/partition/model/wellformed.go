@@ -64,8 +64,8 @@ func findEntryFlaw(previousRead, r *Read, previousEntry, e Entry) string {
 	switch {
 	case !r.Query.Contains(e.Key):
 		return "a response has a key that was not requested"
-	case hasUnwantedValue || r.skipsKeyWithTTL(e.TTL):
-		return "a response has a value or a key that it must leave out"
+	case hasUnwantedValue:
+		return "a response has a value that it must leave out"
 	case r.hasMarker() && e.Index > r.Index:
 		return "a key is newer than the progress marker after it"
 	case !r.IsChanges && (isOutOfKeyOrder || e.Deleted):

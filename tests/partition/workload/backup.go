@@ -3,8 +3,8 @@ package workload
 // This file checks backups: an export is a consistent state that has all earlier writes, and an import restores it.
 //
 // The workload runs dbdb export at one node after another, and records each backup as a scan, which package model
-// judges. It then runs dbdb import --exact against a second cluster, which must end up with the backup's keys and
-// values, and no others.
+// judges. It then runs dbdb import --exact against a second cluster, which must end up with the backup's permanent
+// keys and their values, and no others.
 
 import (
 	"bytes"
@@ -61,20 +61,21 @@ func export(env *run.Env, node int) (backup []byte, contents *model.Read, err er
 	op.Return = env.Now()
 	op.Outcome = history.Succeeded
 
-	// A backup has the format of a scan, but leaves out the keys that have a TTL.
+	// A backup has the format of a scan.
 	backup = output.Bytes()
-	contents = &model.Read{Op: op, Guarantee: history.Backups, Query: &model.Query{Prefix: appPrefix, SkipTTLs: true}}
+	contents = &model.Read{Op: op, Guarantee: history.Backups, Query: &model.Query{Prefix: appPrefix}}
 	lines := json.NewDecoder(bytes.NewReader(backup))
 	readBatch(env, lines, contents) // This fills in the entries and the log index of contents.
 	return backup, contents, nil
 }
 
-// checkRestore restores a backup, and requires the target cluster to have exactly the backup's contents.
+// checkRestore restores a backup, and requires the target cluster to have exactly the backup's permanent keys.
 func checkRestore(env *run.Env, target *client.Client, backup []byte, contents *model.Read) {
 	restored, err := restore(env, target, backup)
 	if errors.Is(err, client.ErrOutcomeUnknown) && env.World.HasSlowestDisks() {
 		return // A write may time out on such disks, and import does not retry a deletion.
 	}
+	permanent := slices.DeleteFunc(slices.Clone(contents.Entries), func(e model.Entry) bool { return e.TTL != 0 })
 	isEqual := func(saved model.Entry, found client.Entry) bool {
 		return saved.Key == found.Key && saved.Value == model.Abbreviate(found.Value)
 	}
@@ -84,7 +85,7 @@ func checkRestore(env *run.Env, target *client.Client, backup []byte, contents *
 	case err != nil:
 		summary := fmt.Sprint("a backup could not be restored: ", err)
 		env.Violate(verdict.NoProgress, history.Backups, summary, contents.Describe(""))
-	case !slices.EqualFunc(contents.Entries, restored, isEqual):
+	case !slices.EqualFunc(permanent, restored, isEqual):
 		summary := "a restored cluster differs from its backup"
 		imported := env.Event("restore", "dbdb import --exact → %d keys", len(restored))
 		env.Violate(verdict.WrongResult, history.Backups, summary, contents.Describe(""), imported)

@@ -1,0 +1,132 @@
+package backup
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+// This file has the last line of a backup, and checks the keys against that line.
+
+// Marker is the last line of a backup.
+type Marker struct {
+	Since string // the cluster and the log index, as in "3f2a61d0-9"
+	More  bool   // the marker ends a page, not the backup
+	manifest
+}
+
+// manifest describes the exported keys. Older backups have only the prefix, and those of curl have no manifest.
+type manifest struct {
+	Prefix      *string      `json:"prefix"`
+	KeyCount    *looseNumber `json:"keyCount"`
+	KeyChecksum looseNumber  `json:"keyChecksum"` // the sum of keyHash, so the order of lines does not matter
+	Stale       bool         `json:"stale,omitempty"`
+	// OriginalPrefix is encoded in base64, so that a search and replace of the prefix leaves it alone.
+	OriginalPrefix []byte `json:"originalPrefix,omitempty"`
+}
+
+// looseNumber accepts an integer below 2^53 as other tools rewrite it: 4, 4.0, "4" or 1.8e+15.
+type looseNumber uint64
+
+// UnmarshalJSON reads anything else as 0, so that damaged metadata does not prevent a plain import.
+func (n *looseNumber) UnmarshalJSON(text []byte) error {
+	f, _ := strconv.ParseFloat(strings.Trim(string(text), `"`), 64)
+	*n = looseNumber(f)
+	return nil
+}
+
+// keyHash ignores the prefix, so that a backup stays valid when its keys and its prefix are renamed together.
+func keyHash(key, prefix string) uint32 {
+	hash := sha256.Sum256([]byte(strings.TrimPrefix(key, prefix)))
+	return binary.BigEndian.Uint32(hash[:])
+}
+
+// Cluster returns the start of the ID of the cluster that was exported.
+func (m Marker) Cluster() string {
+	id, _, _ := strings.Cut(m.Since, "-")
+	return id
+}
+
+// Index returns the log index at which the keys were exported, or 0 if the marker is damaged.
+func (m Marker) Index() uint64 {
+	_, digits, _ := strings.Cut(m.Since, "-")
+	index, _ := strconv.ParseUint(digits, 10, 64)
+	return index
+}
+
+// Scope returns the prefix of the keys. It is "" if the backup has all keys, and if the marker names no prefix.
+func (m Marker) Scope() string {
+	if m.Prefix == nil {
+		return ""
+	}
+	return *m.Prefix
+}
+
+// CheckPrefix returns an error if a key is outside the marker's prefix.
+func (m Marker) CheckPrefix(keys iter.Seq[string]) error {
+	for key := range keys {
+		if !strings.HasPrefix(key, m.Scope()) {
+			return fmt.Errorf(`key %q is outside the backup's prefix %q; if you renamed the keys, change "prefix" in the last line too`, key, m.Scope())
+		}
+	}
+	return nil
+}
+
+// CheckKeys returns an error unless these distinct keys are all the keys that the prefix had. The marker must have a
+// key count.
+func (m Marker) CheckKeys(keys iter.Seq[string]) error {
+	prefix := m.Scope()
+	var count looseNumber
+	var checksum uint32
+	for key := range keys {
+		count++
+		checksum += keyHash(key, prefix)
+	}
+	switch {
+	case len(prefix) < len(m.OriginalPrefix) && strings.HasPrefix(string(m.OriginalPrefix), prefix):
+		return fmt.Errorf("the prefix was widened from %q to %q, which covers keys that were not exported", m.OriginalPrefix, prefix)
+	case count != *m.KeyCount:
+		return fmt.Errorf("the file's key count is %d, but the export's was %d", count, *m.KeyCount)
+	case checksum != uint32(m.KeyChecksum):
+		return errors.New("keys were renamed or replaced after the export")
+	}
+	return nil
+}
+
+var (
+	sincePattern  = regexp.MustCompile(`"since":\s*"(\w+-\d+)"`)
+	prefixPattern = regexp.MustCompile(`"prefix":\s*("(?:\\.|[^"\\])*")`)
+)
+
+// PeekMarker searches the end of a file for the marker's fields Since and Prefix, and does not move the file's offset.
+// Since is "" if the file has no marker.
+func PeekMarker(f *os.File) (m Marker, err error) {
+	info, err := f.Stat()
+	if err != nil {
+		return m, err
+	}
+	buf := make([]byte, 8<<10) // This is enough for a marker with the longest prefix.
+	n, err := f.ReadAt(buf, max(0, info.Size()-int64(len(buf))))
+	if err != nil && err != io.EOF {
+		return m, err
+	}
+	tail := buf[:n]
+	for _, match := range sincePattern.FindAllSubmatch(tail, -1) {
+		m.Since = string(match[1])
+	}
+	if match := prefixPattern.FindSubmatch(tail); match != nil {
+		// Releases differ in which characters they escape, so only decoded prefixes can be compared.
+		if json.Unmarshal(match[1], &m.Prefix) != nil {
+			m.Prefix = new(string(match[1])) // A damaged prefix must not count as the empty prefix.
+		}
+	}
+	return m, nil
+}

@@ -1,0 +1,153 @@
+package backup
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"unicode/utf8"
+)
+
+// This file reads a backup, or a hand-written list, one key at a time.
+
+// Line is the line of a key.
+type Line struct {
+	Number int // counts from 1
+	Key    string
+	Raw    RawEntry
+
+	ttl json.RawMessage
+}
+
+// HasTTL reports whether the key expires. In the dumps of other stores, -1 means no TTL.
+func (l Line) HasTTL() bool { return l.ttl != nil && string(l.ttl) != "0" && string(l.ttl) != "-1" }
+
+// RawEntry is passed to the node undecoded: the node rejects malformed strings, which encoding/json would alter.
+type RawEntry struct {
+	Key    json.RawMessage `json:"key,omitempty"`
+	Value  json.RawMessage `json:"value,omitempty"`
+	Base64 json.RawMessage `json:"base64,omitempty"`
+}
+
+func (e RawEntry) hasValue() bool { return e.Value != nil || e.Base64 != nil }
+
+// Operation returns an operation of POST /apply, which has the given fields and then the entry's fields.
+func (e RawEntry) Operation(fields string) []byte {
+	encoded, _ := json.Marshal(e) // Marshal cannot fail, because the entry comes from valid JSON.
+	return append([]byte("{"+fields+","), encoded[1:]...)
+}
+
+// Reader reads the keys of a file, and remembers its marker.
+type Reader struct {
+	values *valueReader
+
+	hasKeys  bool
+	isExport bool    // a key had an index, which hand-written lists lack
+	markers  int     // how many markers were read
+	marker   *Marker // nil unless the last line was a marker that ends a backup
+}
+
+// NewReader returns a Reader, or an error if the input is not UTF-8 text.
+func NewReader(in io.Reader) (*Reader, error) {
+	values, err := newValueReader(in)
+	return &Reader{values: values}, err
+}
+
+// Next returns the next key. At the end of the input, it returns io.EOF.
+func (r *Reader) Next() (Line, error) {
+	for {
+		var o object
+		if err := r.values.next(&o); err != nil {
+			return Line{}, err
+		}
+		hasContent := o.dropNulls()
+		if !hasContent {
+			continue
+		}
+		if err := o.checkForeign(r.values.inArray()); err != nil {
+			return Line{}, err
+		}
+		r.marker = nil
+		if !o.isMarker() {
+			r.hasKeys = true
+			r.isExport = r.isExport || o.Index != nil
+			return o.line(r.values.line)
+		}
+		r.markers++
+		if !o.More {
+			r.marker = &o.Marker
+		}
+	}
+}
+
+// LineNumber returns the number of the last line that was read.
+func (r *Reader) LineNumber() int { return r.values.line }
+
+// The remaining methods describe the whole input, so call them after Next has returned io.EOF.
+
+// Marker returns the marker that ends the input, or nil.
+func (r *Reader) Marker() *Marker { return r.marker }
+
+// CheckNotEmpty returns an error if the input has neither a key nor a marker.
+func (r *Reader) CheckNotEmpty() error {
+	switch {
+	case r.hasKeys || r.markers > 0:
+		return nil
+	case r.values.line == 0:
+		return errors.New("the input is empty")
+	}
+	return errors.New(`every "key" is null`) // jq writes null for a misspelled field.
+}
+
+// CheckComplete returns an error if the input is an export that breaks off. A hand-written list needs no marker.
+func (r *Reader) CheckComplete() error {
+	if r.isExport && r.marker == nil {
+		return errIncomplete
+	}
+	return nil
+}
+
+var errIncomplete = errors.New("the backup is incomplete: it lacks the last line that dbdb export prints")
+
+// object has the fields of every kind of line.
+type object struct {
+	RawEntry
+	Index *looseNumber
+	TTL   json.RawMessage
+
+	Marker
+
+	Flags json.RawMessage // identifies an entry of Consul
+	KVs   json.RawMessage // identifies etcdctl get -w json
+
+	hasNullValue bool // Consul's HTTP API writes null for folders and empty values
+}
+
+// dropNulls treats null fields as absent, because jq '{key,value,ttl}' writes null for each missing field. That
+// filter turns a marker into a line of only nulls, for which dropNulls returns false.
+func (o *object) dropNulls() (hasContent bool) {
+	nullKey := string(o.Key) == "null"
+	o.hasNullValue = string(o.Value) == "null"
+	for _, field := range []*json.RawMessage{&o.Key, &o.Value, &o.Base64, &o.TTL, &o.Flags, &o.KVs} {
+		if string(*field) == "null" {
+			*field = nil
+		}
+	}
+	return !nullKey || o.hasValue() || o.Since != ""
+}
+
+func (o *object) isMarker() bool { return o.Since != "" && o.Key == nil }
+
+// line checks that the object is a key with a value.
+func (o *object) line(number int) (Line, error) {
+	l := Line{Number: number, Raw: o.RawEntry, ttl: o.TTL}
+	if json.Unmarshal(o.Key, &l.Key) != nil || !l.Raw.hasValue() {
+		return Line{}, errNoKey(number)
+	}
+	if !utf8.Valid(l.Raw.Key) || !utf8.Valid(l.Raw.Value) {
+		return Line{}, fmt.Errorf("line %d is not UTF-8: save the file as UTF-8", number)
+	}
+	return l, nil
+}
+
+func errNoKey(line int) error { return fmt.Errorf(`line %d has no "key" with a "value"`, line) }

@@ -1,0 +1,53 @@
+package backup
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+
+	"dbdb/kvstore/cluster"
+)
+
+// Writer turns the lines of a prefix scan into a backup.
+type Writer struct {
+	Out    io.Writer
+	Prefix string
+	Stale  bool // the keys may lack recent writes
+
+	count    looseNumber
+	checksum uint32
+}
+
+// WriteKey copies the line of a key. Decoding the whole line would be several times slower than searching it, and
+// the patterns cannot occur inside a JSON string.
+func (w *Writer) WriteKey(line []byte) error {
+	quoted := bytes.TrimPrefix(line, []byte(`{"key":`))
+	quoted, _, _ = bytes.Cut(quoted, []byte(`,"value":`))
+	quoted, _, _ = bytes.Cut(quoted, []byte(`,"base64":`))
+	var key string
+	if json.Unmarshal(quoted, &key) != nil {
+		return errors.New("the response is not from a dbdb node")
+	}
+	if bytes.ContainsRune(line, '\u0085') && json.Valid(line) { // An older node does not escape this line break.
+		line = cluster.JSON(json.RawMessage(line))
+	}
+	w.count++
+	w.checksum += keyHash(key, w.Prefix)
+	_, err := w.Out.Write(line)
+	return err
+}
+
+// WriteMarker joins the scan's marker and the manifest into one JSON object.
+func (w *Writer) WriteMarker(line []byte) error {
+	fields := cluster.JSON(manifest{
+		Prefix:         &w.Prefix,
+		KeyCount:       &w.count,
+		KeyChecksum:    looseNumber(w.checksum),
+		Stale:          w.Stale,
+		OriginalPrefix: []byte(w.Prefix),
+	})
+	_, err := fmt.Fprintf(w.Out, "%s,%s", bytes.TrimSuffix(line, []byte("}\n")), fields[1:])
+	return err
+}
