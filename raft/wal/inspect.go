@@ -49,6 +49,14 @@ const (
 // data directory. A *FormatError or an *AccessError means the same as it does for Open.
 func Inspect(dir string) (Inspection, error) { return inspect(readOnlyOS{}, dir) }
 
+// LoadSnapshot is like Snapshots.Load, for the snapshot that Inspect has found in dir. If a running
+// node has replaced that snapshot since, the error is fs.ErrNotExist.
+func LoadSnapshot(dir string, meta raft.Snapshot, load func(state io.Reader) error) error {
+	d := &Dir{fsys: readOnlyOS{}, path: dir}
+	snapshots := Snapshots{files: d.snapshotFiles()}
+	return snapshots.Load(meta, load)
+}
+
 // readOnlyOS opens files without asking for the permission to write.
 type readOnlyOS struct{ OS }
 

@@ -84,7 +84,7 @@ func (v *logViewer) run(ctx context.Context) error {
 	for _, dir := range v.words {
 		found, err := wal.Inspect(dir)
 		if err != nil {
-			return explainUnusable(dir, err)
+			return cli.Exit(exitUnusable, "%w", explainUnusable(dir, "log", err))
 		}
 		v.logs = append(v.logs, storedLog{dir, found})
 	}
@@ -107,14 +107,15 @@ func (v *logViewer) run(ctx context.Context) error {
 	return v.reportProblems()
 }
 
-func explainUnusable(dir string, err error) error {
+// explainUnusable explains an error of wal.Inspect. command is what precedes the directory on the command line.
+func explainUnusable(dir, command string, err error) error {
 	if !errors.Is(err, fs.ErrNotExist) {
-		return cli.Exit(exitUnusable, "%w", err)
+		return err
 	}
 	if inside, _ := filepath.Glob(filepath.Join(dir, "*", "identity.json")); len(inside) > 0 {
-		return cli.Exit(exitUnusable, "%s is not a data directory: try 'dbdb log %s'", dir, filepath.Dir(inside[0]))
+		return fmt.Errorf("%s is not a data directory: try 'dbdb %s %s'", dir, command, filepath.Dir(inside[0]))
 	}
-	return cli.Exit(exitUnusable, "%s is not a data directory: %w", dir, err)
+	return fmt.Errorf("%s is not a data directory: %w", dir, err)
 }
 
 // nextIndex returns the lowest index of an entry in any log, starting at from, or 0 if there is none.

@@ -12,7 +12,7 @@ import (
 
 // record is an entry or a deletion, in the JSON of GET /v1/kv.
 type record struct {
-	Key     string  `json:"key"`
+	Key     string  `json:"key,omitempty"` // empty only in a line of dbdb diff
 	Value   *string `json:"value,omitempty"`
 	Base64  []byte  `json:"base64,omitempty"`
 	Deleted bool    `json:"deleted,omitempty"`
@@ -29,6 +29,11 @@ func newRecord(e dbdb.Event) record {
 		r.Value = &e.Value
 	}
 	return r
+}
+
+// markerLine returns the line that ends a scan, or a batch of a watch.
+func markerLine(index uint64, since string) []byte {
+	return fmt.Appendf(nil, `{"index":%d,"since":%q}`+"\n", index, since)
 }
 
 // printer prints a table or JSON lines, depending on which of its fields is set. Only flush reports write errors.
@@ -64,7 +69,7 @@ func (p printer) batch(b dbdb.Batch) {
 		p.event(e)
 	}
 	if p.table == nil {
-		fmt.Fprintf(p.lines, `{"index":%d,"since":%q}`+"\n", b.Index, b.Since)
+		_, _ = p.lines.Write(markerLine(b.Index, b.Since))
 	}
 }
 
