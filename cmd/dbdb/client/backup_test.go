@@ -136,15 +136,6 @@ func TestExactImportAcceptsRewrittenNumbers(t *testing.T) {
 	})
 }
 
-func TestImportWarnsWhenTheBackupIsAhead(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := nodeWith(t, "a")
-		warning := n.pipeExits(exitOK, `{"index":1800000000000001,"since":"c-1800000000000001"}`, "import")
-		assert.Regexp(t, "1800000000000001.*fencing tokens may repeat.*--advance-index", warning)
-		n.pipeOK(n.ok("export"), "import")
-	})
-}
-
 // assertHasTestdataKeys checks for the keys that every file in testdata has.
 func (e endpoint) assertHasTestdataKeys() {
 	assert.Equal(e.t, "Zürich app/port binary empty", e.keys())
@@ -156,11 +147,11 @@ func (e endpoint) assertHasTestdataKeys() {
 func TestImportReadsBackupsOfEarlierReleases(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
-		n.exits(exitOK, "import", "testdata/backup-eae7478.jsonl")
+		n.exits(exitOK, "import", "--copy", "testdata/backup-eae7478.jsonl")
 		n.assertHasTestdataKeys()
 
 		n = nodeWith(t, "later")
-		n.exits(exitOK, "import", "--exact", "testdata/backup-c333ef4.jsonl")
+		n.exits(exitOK, "import", "--copy", "--exact", "testdata/backup-c333ef4.jsonl")
 		n.assertHasTestdataKeys()
 	})
 }

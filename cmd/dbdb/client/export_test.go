@@ -227,7 +227,7 @@ func TestExportKeepsWorkingAfterARestore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := testkit.TempFile(t, "all", nodeWith(t, "a", "b").ok("export"))
 		restored := newNode(t)
-		restored.exits(exitOK, "import", path)
+		restored.ok("import", "--copy", path)
 
 		restored.ok("export", "--to", path)
 		restored.ok("del", "a")

@@ -53,7 +53,7 @@ func TestKeysAndValuesSurviveEveryCommand(t *testing.T) {
 			source.pipeOK(value, "set", "--", key)
 		}
 
-		stderr := target.pipeExits(exitOK, source.ok("export"), "import", "--exact")
+		stderr := target.pipeExits(exitOK, source.ok("export"), "import", "--copy", "--exact")
 		require.Regexp(t, `^dbdb: the backup's index [^\n]*\n$`, stderr)
 
 		for _, n := range []endpoint{source, target} {
@@ -290,7 +290,7 @@ func TestKeyWithATTLIsShownAndNotImported(t *testing.T) {
 		assert.Regexp(t, `\nworker/7 +\d+ +\(ttl 300s\) 10.0.0.7\nx +\d+ +,"ttl":\n$`, n.ok("list", "-o", "text"))
 
 		other := newNode(t)
-		other.pipeExits(exitOK, n.ok("export"), "import")
+		other.pipeExits(exitOK, n.ok("export"), "import", "--copy")
 		assert.Equal(t, "x\n", other.ok("list", "--keys"))
 	})
 }

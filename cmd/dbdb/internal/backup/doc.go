@@ -9,5 +9,5 @@
 //
 // People edit backups, and write lists of keys by hand, so a [Reader] accepts more than a [Writer] writes.
 //
-// Read marker.go first, and then writer.go and reader.go.
+// Read marker.go first, and then writer.go and reader.go. The lines of dbdb diff are in difference.go.
 package backup

@@ -15,8 +15,11 @@ type Line struct {
 	Number int // counts from 1
 	Key    string
 	Raw    RawEntry
+	// Condition is nil unless the line comes from dbdb diff.
+	Condition *Condition
 
-	ttl json.RawMessage
+	index looseNumber
+	ttl   json.RawMessage
 }
 
 // HasTTL reports whether the key expires. In the dumps of other stores, -1 means no TTL.
@@ -102,12 +105,12 @@ func (r *Reader) CheckNotEmpty() error {
 // CheckComplete returns an error if the input is an export that breaks off. A hand-written list needs no marker.
 func (r *Reader) CheckComplete() error {
 	if r.isExport && r.marker == nil {
-		return errIncomplete
+		return fmt.Errorf("the backup is incomplete: %w", errNoMarker)
 	}
 	return nil
 }
 
-var errIncomplete = errors.New("the backup is incomplete: it lacks the last line that dbdb export prints")
+var errNoMarker = errors.New("it lacks the last line that dbdb export prints")
 
 // object has the fields of every kind of line.
 type object struct {
@@ -116,6 +119,7 @@ type object struct {
 	TTL   json.RawMessage
 
 	Marker
+	difference
 
 	Flags json.RawMessage // identifies an entry of Consul
 	KVs   json.RawMessage // identifies etcdctl get -w json
@@ -141,9 +145,19 @@ func (o *object) isMarker() bool { return o.Since != "" && o.Key == nil }
 // line checks that the object is a key with a value.
 func (o *object) line(number int) (Line, error) {
 	l := Line{Number: number, Raw: o.RawEntry, ttl: o.TTL}
-	if json.Unmarshal(o.Key, &l.Key) != nil || !l.Raw.hasValue() {
+	if o.Index != nil {
+		l.index = *o.Index
+	}
+	if o.difference.isPresent() {
+		if err := o.difference.addTo(&l); err != nil {
+			return Line{}, err
+		}
+	}
+	key, isString := unquote(o.Key)
+	if !isString || !l.Raw.hasValue() {
 		return Line{}, errNoKey(number)
 	}
+	l.Key = key
 	if !utf8.Valid(l.Raw.Key) || !utf8.Valid(l.Raw.Value) {
 		return Line{}, fmt.Errorf("line %d is not UTF-8: save the file as UTF-8", number)
 	}
