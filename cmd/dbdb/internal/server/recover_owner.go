@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"sync"
 	"syscall"
 
@@ -30,6 +31,20 @@ func newOwnerFS(old fs.FileInfo, cfg RecoverConfig) ownerFS {
 	return ownerFS{uid: int(ids.Uid), gid: int(ids.Gid), warn: warn}
 }
 
+// inheritingFS is the file system of a restore that runs as root. There may be no old files, so the owner is that of
+// the nearest path that exists: the identity, the data directory, or a folder above it.
+func inheritingFS(cfg RecoverConfig) wal.FS {
+	path := filepath.Join(cfg.DataDir, "identity.json")
+	for isMissing(path) && path != filepath.Dir(path) {
+		path = filepath.Dir(path)
+	}
+	nearest, err := os.Stat(path)
+	if err != nil {
+		return wal.OS{} // Opening the directory explains the error.
+	}
+	return newOwnerFS(nearest, cfg)
+}
+
 func (o ownerFS) Create(name string) (wal.File, error) {
 	f, err := o.OS.Create(name)
 	if err == nil {
@@ -40,6 +55,11 @@ func (o ownerFS) Create(name string) (wal.File, error) {
 
 func (o ownerFS) MkdirAll(dir string) error {
 	isNew := isMissing(dir)
+	if parent := filepath.Dir(filepath.Clean(dir)); isNew && parent != dir {
+		if err := o.MkdirAll(parent); err != nil { // The owner must be able to enter a new parent too.
+			return err
+		}
+	}
 	err := o.OS.MkdirAll(dir)
 	if err == nil && isNew {
 		o.giveAway(dir)
