@@ -102,7 +102,7 @@ func TestPlanOfARestoreCreatesNothing(t *testing.T) {
 	code, stdout, _ := n.runRestore(wholeBackup)
 
 	assert.Equal(t, exitUsage, code)
-	assert.Regexp(t, `(?s)3f2a….*index: 9.*keys: +2,.*size: +276 B.*Stop all nodes.*replace it`, stdout)
+	assert.Regexp(t, `(?s)3f2a….*index: 9.*keys: +2 .*size: +276 B.*Stop all nodes.*replace it`, stdout)
 	assert.NotContains(t, stdout, "Warning")
 	assert.NoDirExists(t, n.dir)
 }

@@ -174,9 +174,9 @@ func (r *restoration) printPlan() {
 	fmt.Fprintf(r.Out, "%s becomes the only voter of a new cluster, with the backup's keys in %s.\n", r.NodeID, r.DataDir)
 	fmt.Fprintf(r.Out, "  old cluster:  %s\n", cluster.ShortCluster(r.marker.Cluster()))
 	fmt.Fprintf(r.Out, "  backup index: %d\n", r.marker.Index())
-	fmt.Fprintf(r.Out, "  keys:         %d, of which %d with a TTL, which starts again\n", r.store.Len(), r.store.Expiring())
+	fmt.Fprintf(r.Out, "  keys:         %d (%d with a TTL)\n", r.store.Len(), r.store.Expiring())
 	fmt.Fprintf(r.Out, "  store size:   %s, which counts toward the storage quota\n", api.FormatBytes(r.store.Size()))
-	fmt.Fprintln(r.Out, "Writes that the backup lacks are lost.")
+	fmt.Fprintln(r.Out, "Writes that the backup lacks are lost, and every TTL starts again.")
 	fmt.Fprintln(r.Out, "Stop all nodes of the old cluster first. A backup names no members, so nothing checks that they are lost.")
 	fmt.Fprintln(r.Out, "If the cluster has lost only one node and still serves, do not restore that node: replace it.")
 	if r.marker.Stale {
