@@ -10,7 +10,8 @@ import (
 	"dbdb/raft"
 )
 
-// This file reads and validates the snapshots that snapshot.go writes.
+// This file reads and validates the snapshots that snapshot.go writes. It also rebuilds a store
+// from the entries of a backup.
 
 // Restore reads a whole snapshot from r, but does not change the store. To replace the store's
 // state, the caller calls the returned function install, at most once. install takes constant time,
@@ -31,6 +32,23 @@ func (s *Store) Restore(r io.Reader) (install func(), err error) {
 		s.updateSize()
 		s.changes.restart(s.applied)
 	}, nil
+}
+
+// NewWith returns a store that has these entries, with their indexes and TTLs. A new cluster can
+// start from a snapshot of that store. The entries must be valid and distinct, as those of List are.
+func NewWith(entries []Entry) *Store {
+	s := New()
+	for _, e := range entries {
+		s.entries.Set(e.Key, entry{value: e.Value, modIndex: e.Index})
+		if e.TTL > 0 {
+			s.ttls.Set(e.Key, keyTTL{seconds: e.TTL})
+		}
+		s.bytes += len(e.Key) + len(e.Value)
+		s.applied = max(s.applied, e.Index)
+	}
+	s.updateSize()
+	s.changes.restart(s.applied)
+	return s
 }
 
 // snapshotReader decodes a snapshot. It reads each entry into a fixed buffer, which fits the largest

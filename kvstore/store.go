@@ -50,23 +50,6 @@ type entry struct {
 // New returns an empty store.
 func New() *Store { return &Store{} }
 
-// NewWith returns a store that has these entries, with their indexes and TTLs. A new cluster can
-// start from a snapshot of that store. The entries must be valid and distinct, as those of List are.
-func NewWith(entries []Entry) *Store {
-	s := New()
-	for _, e := range entries {
-		s.entries.Set(e.Key, entry{value: e.Value, modIndex: e.Index})
-		if e.TTL > 0 {
-			s.ttls.Set(e.Key, keyTTL{seconds: e.TTL})
-		}
-		s.bytes += len(e.Key) + len(e.Value)
-		s.applied = max(s.applied, e.Index)
-	}
-	s.updateSize()
-	s.changes.restart(s.applied)
-	return s
-}
-
 // Check implements replica.Checker. It returns a raft.ErrNewerVersion if cmd has a format that only
 // a newer version of dbdb can apply.
 func (s *Store) Check(cmd []byte) error {
