@@ -53,8 +53,7 @@ func TestKeysAndValuesSurviveEveryCommand(t *testing.T) {
 			source.pipeOK(value, "set", "--", key)
 		}
 
-		stderr := target.pipeExits(exitOK, source.ok("export"), "import", "--copy", "--exact")
-		require.Regexp(t, `^dbdb: the backup's index [^\n]*\n$`, stderr)
+		target.pipeOK(source.ok("export"), "import", "--copy", "--exact")
 
 		for _, n := range []endpoint{source, target} {
 			for key, value := range values {
