@@ -43,6 +43,7 @@ func (e RawEntry) Operation(fields string) []byte {
 // Reader reads the keys of a file, and remembers its marker.
 type Reader struct {
 	values *valueReader
+	last   object // the last line; reusing it halves the garbage of a large file
 
 	hasKeys  bool
 	isExport bool    // a key had an index, which hand-written lists lack
@@ -59,8 +60,9 @@ func NewReader(in io.Reader) (*Reader, error) {
 // Next returns the next key. At the end of the input, it returns io.EOF.
 func (r *Reader) Next() (Line, error) {
 	for {
-		var o object
-		if err := r.values.next(&o); err != nil {
+		r.last = object{}
+		o := &r.last
+		if err := r.values.next(o); err != nil {
 			return Line{}, err
 		}
 		hasContent := o.dropNulls()
@@ -78,7 +80,7 @@ func (r *Reader) Next() (Line, error) {
 		}
 		r.markers++
 		if !o.More {
-			r.marker = &o.Marker
+			r.marker = new(o.Marker)
 		}
 	}
 }
