@@ -128,7 +128,7 @@ func TestRestoreKeepsTheLogOfANode(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		n := m.newNode("node1").restoreFrom(wholeBackup).start().awaitReady()
 		n.outputOf("set", "later", "1")
-		n.halt()
+		n.shutDown()
 
 		code, _, stderr := n.runRestore(wholeBackup, "--yes")
 
@@ -153,9 +153,9 @@ func TestOnlyTheSameBackupCanBeRestoredAgain(t *testing.T) {
 func TestRestoreIntoAMountPointThatHasNoLog(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		n := m.newNode("node1")
-		m.newNode("node1").withDataDir(filepath.Join(n.dir, "old")).start("--bootstrap").awaitReady().halt()
+		m.newNode("node1").withDataDir(filepath.Join(n.dir, "old")).start("--bootstrap").awaitReady().shutDown()
 		n.start().awaitLog("belongs to no cluster yet")
-		n.halt()
+		n.shutDown()
 
 		n.restoreFrom(wholeBackup).start().awaitReady()
 
@@ -172,7 +172,7 @@ func TestNodeServesNothingUntilAnInterruptedRestoreIsRepeated(t *testing.T) {
 		time.Sleep(time.Minute)
 
 		status, body := n.call("GET", "/v1/kv?consistency=stale", "")
-		n.halt()
+		n.shutDown()
 
 		assert.NotEqual(t, http.StatusOK, status, body)
 		assert.Equal(t, savedKeys, n.restoreFrom(wholeBackup).start("--bootstrap").awaitReady().outputOf("list"))
