@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"os"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -171,16 +170,14 @@ func TestSurvivorOfAGrownClusterReplacesTheEmptyCluster(t *testing.T) {
 		startAll(listed, peersFlag(listed...))
 		listed[0].awaitSummary("One node may fail")
 
-		code, stdout, stderr := survivor.runRecover("--yes")
+		code, _, stderr := survivor.runRecover("--yes")
 		require.Zero(t, code, stderr)
-		join := regexp.MustCompile(`Start the others with (--join \S+),`).FindStringSubmatch(stdout)
-		require.NotNil(t, join, stdout)
 		shutDownAll(listed...)
 		others := []*testNode{nodes[0], nodes[1], nodes[2], nodes[4]}
 		for _, n := range others {
 			require.NoError(t, os.Rename(n.dir, n.dir+".old"))
 		}
-		startAll(others, append(strings.Fields(join[1]), peersFlag(listed...))...)
+		startAll(others, "--join", survivor.addr(), peersFlag(listed...))
 		time.Sleep(15 * time.Second) // Even if the recovered node starts last, the others must wait for it.
 		survivor.start(peersFlag(listed...))
 
@@ -292,7 +289,7 @@ func TestRemovedNodeIsRecoveredOnlyWithItsFlag(t *testing.T) {
 				const removal = "node1 was removed from its cluster, or had not finished joining it. It lacks every later write.\n"
 				assert.True(t, strings.HasPrefix(stdout, removal), stdout)
 				assert.Contains(t, stdout, removal+"Done: ")
-				assert.NotContains(t, stdout, "aside")
+				assert.NotRegexp(t, "(?i)delete", stdout)
 
 				node1.start("--bootstrap").awaitReady().requireX("node1")
 				node3 := m.newNode("node3").start("--join", node1.addr())
@@ -347,7 +344,7 @@ func TestHelpOfRecoverHasTheSteps(t *testing.T) {
 	code, stdout, _ := runOnce(t, nil, "help", "recover")
 
 	assert.Zero(t, code)
-	assert.Contains(t, stdout, "Choose the survivor whose last entry has the highest term")
-	assert.Contains(t, stdout, "--to recovered.jsonl")
+	assert.Contains(t, stdout, "take the highest term, and then the highest index")
+	assert.Contains(t, stdout, "dbdb diff <file>")
 	assert.Contains(t, stdout, "2 usage error or only the plan was printed")
 }

@@ -267,7 +267,7 @@ func TestReportEndsWhenTheOldClusterHasNoLeader(t *testing.T) {
 	})
 }
 
-// The test follows "A majority returns" in recovery.md, for a recovered node that no client has reached.
+// The test follows "Two clusters" in recovery.md, for a recovered node that no client has reached.
 func TestOldClusterCanBeKeptIfItReturnsBeforeTheRecoveredNodeStarts(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, node2, node3 := m.servingTrio()

@@ -96,6 +96,21 @@ func TestRestoredNodeServesAStoreAboveItsQuota(t *testing.T) {
 	})
 }
 
+func TestRestoreOfOneWipedNodeHaltsOnlyThatNode(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, node2, node3 := m.servingTrio()
+		backup := node1.outputOf("export")
+		node3.shutDown()
+		loseData(node3)
+
+		node3.restoreFrom(backup).start().requireFirstWriteFails()
+
+		node3.awaitHalt("a working cluster counts it as a member")
+		time.Sleep(longAfter)
+		checkServing(t, node1, node2)
+	})
+}
+
 func TestPlanOfARestoreCreatesNothing(t *testing.T) {
 	n := realMachine(t).newNode("node1")
 

@@ -24,9 +24,7 @@ type application struct {
 	t      *testing.T
 	client *dbdb.Client
 
-	// The cache and the counter count their progress, and the responses that kept them out.
-	resets, increments              atomic.Int64
-	deniedWatches, deniedIncrements atomic.Int64
+	resets, increments atomic.Int64 // the progress of the cache and of the counter
 }
 
 const firstCount = 1000
@@ -48,9 +46,6 @@ func startApplication(t *testing.T, servers []*server) *application {
 func (a *application) cache() {
 	config := map[string]string{}
 	for batch, err := range a.client.Watch(a.t.Context(), "config/") {
-		if errors.Is(err, dbdb.ErrRejected) {
-			a.deniedWatches.Add(1)
-		}
 		if err != nil {
 			continue
 		}
@@ -68,9 +63,6 @@ func (a *application) count() {
 		if err == nil {
 			a.increments.Add(1)
 		}
-		if errors.Is(err, dbdb.ErrRejected) {
-			a.deniedIncrements.Add(1)
-		}
 		time.Sleep(20 * time.Millisecond)
 	}
 }
@@ -84,13 +76,6 @@ func (a *application) increment(tx *dbdb.Tx) error {
 	assert.GreaterOrEqual(a.t, count, firstCount, "the counter restarted")
 	tx.Set("counter", strconv.Itoa(count+1))
 	return nil
-}
-
-// awaitDenial waits until the cache and the counter have both reached the new cluster.
-func (a *application) awaitDenial() {
-	testkit.Eventually(a.t, "the application is kept out", func() bool {
-		return a.t.Failed() || a.deniedWatches.Load() > 0 && a.deniedIncrements.Load() > 0
-	})
 }
 
 // awaitRecovery waits until the cache has loaded the new cluster's keys, and the counter advances again.

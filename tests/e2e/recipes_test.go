@@ -40,7 +40,8 @@ func shellRecipes(t *testing.T) (recipes []string) {
 			text := readFile(t, page)
 			for _, kind := range []*regexp.Regexp{shellBlock, inlineRecipe, pipelineAtPrompt} {
 				for _, match := range kind.FindAllStringSubmatch(text, -1) {
-					if sendsRequest.MatchString(match[1]) && !runsForever.MatchString(match[1]) {
+					online := strings.ReplaceAll(match[1], "dbdb export --data-dir", "") // That export reads only files.
+					if sendsRequest.MatchString(online) && !runsForever.MatchString(match[1]) {
 						recipes = append(recipes, withoutOutput(match[1]))
 					}
 				}

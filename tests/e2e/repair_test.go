@@ -96,7 +96,7 @@ func TestRepairOfAnAccidentalSecondClusterLosesItsWrites(t *testing.T) {
 	o.node1.set("user/3", "in the second cluster")
 	o.node2.start()
 	o.node3.start()
-	testkit.Eventually(t, "node1 stops serving", func() bool { return o.node1.logged("started a second cluster by accident") })
+	o.node1.awaitHalt()
 
 	o.node1.stop()
 	o.replaceDataOfNode1()
@@ -119,7 +119,7 @@ func TestRepairOfANodeThatStartedFromAnOldCopy(t *testing.T) {
 	o.node3.loseData()
 	o.run("mv old data/node3")
 	o.node3.start()
-	testkit.Eventually(t, "node3 notices", func() bool { return o.node3.logged("node3 lost entries that it had acknowledged") })
+	testkit.Eventually(t, "node3 notices", func() bool { return o.node3.logged("lost entries that it had acknowledged") })
 	testkit.Eventually(t, "the leader notices", func() bool {
 		return o.node1.logged("node3 lost entries") || o.node2.logged("node3 lost entries")
 	})
@@ -139,8 +139,7 @@ func TestRepairOfALostMajorityLosesWhatTheSurvivorMissed(t *testing.T) {
 	o.loseHosts()
 
 	o.recoverNode2()
-	o.startRecoveredNode()
-	o.follow(o.section("7. Let the other nodes join")...)
+	o.joinEmptyNodes()
 
 	o.assertKeys(withoutLastWrite)
 }
@@ -150,7 +149,7 @@ func TestRepairOfAllDataLosesTheWritesSinceTheBackup(t *testing.T) {
 	o := newOperator(t)
 	o.run("dbdb export --to all.jsonl; dbdb set user/3 Edsger")
 
-	restoreIntoNewCluster(o.reader, shellExamples(t, backupPage, "Restore into a new cluster"), func() {})
+	o.restoreBackup()
 
 	o.assertKeys(withoutLastWrite)
 }
@@ -186,7 +185,7 @@ func TestRepairOfNewAddressesOnAllNodes(t *testing.T) {
 		s.kill()
 	}
 	for k := 1; k <= 3; k++ {
-		o.startNode(fmt.Sprintf("dbdb --node-id node%d --raft-port %d --http-port %d", k, 2223+k, 8220+k))
+		o.startNode(fmt.Sprintf("dbdb --node-id node%d --raft-port %d --http-port %d --moved-from localhost:%d", k, 2223+k, 8220+k, 2220+k))
 	}
 	testkit.Eventually(t, "the nodes look for each other", func() bool { return o.node1.logged("waiting for a quorum: have 1 of 3") })
 

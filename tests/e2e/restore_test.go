@@ -13,7 +13,7 @@ const backupPage = "../../cmd/dbdb/docs/backup.md"
 // newBackedUpNode returns a reader who has made the page's backup. A cluster of one node is enough for most restores.
 func newBackedUpNode(t *testing.T) (*reader, *server) {
 	r := newReader(t)
-	node1 := r.startNode(usualNode1)
+	node1 := r.startNode(quickNode1)
 	r.run("dbdb set user/1 Ada; dbdb set user/2 Grace")
 	r.follow(shellExamples(t, backupPage, "Back up")...)
 	return r, node1
@@ -42,11 +42,10 @@ func TestRestoreOfOnePrefixLeavesOtherKeysDeleted(t *testing.T) {
 
 func TestRestoreOfChangedKeysKeepsNewKeys(t *testing.T) {
 	t.Parallel()
-	needsProgram(t, "jq")
 	r, node1 := newBackedUpNode(t)
 	r.run("dbdb set user/1 Lovelace; dbdb set user/3 Edsger")
 
-	r.follow(shellExamples(t, backupPage, "Restore changed keys")...)
+	r.follow(shellExamples(t, backupPage, "Restore chosen keys")...)
 
 	assert.Equal(t, "user/1=Ada user/2=Grace user/3=Edsger", r.keys(node1))
 }
@@ -54,7 +53,7 @@ func TestRestoreOfChangedKeysKeepsNewKeys(t *testing.T) {
 func TestCopyToAnotherPrefixIsExact(t *testing.T) {
 	t.Parallel()
 	r := newReader(t)
-	node1 := r.startNode(usualNode1)
+	node1 := r.startNode(quickNode1)
 	r.run("dbdb set prod/mode fast; dbdb set staging/mode slow; dbdb set staging/old 1")
 
 	r.run(scripts(t, backupPage, "Copy keys")[0])
@@ -62,29 +61,13 @@ func TestCopyToAnotherPrefixIsExact(t *testing.T) {
 	assert.Equal(t, "prod/mode=fast staging/mode=fast", r.keys(node1))
 }
 
-// restoreIntoNewCluster replaces the nodes of make run with the backup all.jsonl. It calls whileEmpty before the import.
-func restoreIntoNewCluster(r *reader, steps examples, whileEmpty func()) {
-	for _, s := range r.nodes {
-		s.loseData()
-	}
-	r.follow(steps.upTo(r.t, "dbdb status")...)
-	whileEmpty()
-	r.follow(steps.after(r.t, "dbdb status")...)
-	for _, s := range r.nodes {
-		s.stop()
-	}
-	r.startCluster()
-}
-
 func TestRestoreNeverShowsRunningClientsAnEmptyStore(t *testing.T) {
 	t.Parallel()
-	r := newReader(t)
-	node1, node2, node3 := r.startCluster()
-	app := startApplication(t, []*server{node1, node2, node3})
-	r.run("dbdb export --to all.jsonl")
+	o := newOperator(t)
+	app := startApplication(t, []*server{o.node1, o.node2, o.node3})
+	o.run("dbdb export --to all.jsonl")
 
-	steps := shellExamples(t, backupPage, "Restore into a new cluster").replace("2 keys", "3 keys")
-	restoreIntoNewCluster(r, steps, app.awaitDenial)
+	o.restoreBackup()
 
 	app.awaitRecovery()
 }

@@ -119,7 +119,8 @@ func requireShown(t *testing.T, c command, output string) {
 func requireExitCode(t *testing.T, c command, cmd *exec.Cmd) {
 	t.Helper()
 	code := cmd.ProcessState.ExitCode()
-	if finalError.MatchString(c.want) {
+	endsWithNoteOfDiff := strings.HasPrefix(c.want, "dbdb: only in the cluster: ")
+	if finalError.MatchString(c.want) && !endsWithNoteOfDiff {
 		require.NotZero(t, code, "%s shows an error for %s", c.place, c.line)
 	} else {
 		require.Zero(t, code, "%s shows no error for %s", c.place, c.line)

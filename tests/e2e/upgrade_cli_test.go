@@ -18,11 +18,11 @@ import (
 func useEveryCommand(t *testing.T, binary string, servers []*server) {
 	script := exec.Command("bash", "-euc", `
 		cd "$1"; dbdb() { "$0" "$@"; }
-		dbdb set --if 0 --ttl 1h user/ttl 1
 		dbdb set user/1 Ada
 		dbdb set --if 0 user/1 Grace || echo "exit $?"
 		dbdb lock job "$0" get user/1; echo
 		dbdb export user/ > backup
+		dbdb set --if 0 --ttl 1h user/ttl 1
 		dbdb del --prefix user/
 		dbdb import --exact < backup
 		dbdb list --keys user/

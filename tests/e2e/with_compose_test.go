@@ -17,8 +17,8 @@ import (
 
 // script prepares commands of the manual to run on this composition.
 func (c *composition) script(text string) *exec.Cmd {
-	own := strings.NewReplacer("docker-compose ", strings.Join(c.command, " ")+" ", "--rm dbdb ", "--rm dbdb:"+c.project+" ")
-	cmd := exec.Command("bash", "-ec", own.Replace(text))
+	own := strings.ReplaceAll(text, "docker-compose ", strings.Join(c.command, " ")+" ")
+	cmd := exec.Command("bash", "-ec", own)
 	cmd.Dir = c.dir
 	return cmd
 }
@@ -35,6 +35,20 @@ func (c *composition) task(ending string) string {
 	return strings.Join(find(c.t, ending+" \\| `(.*)`", table), " ")
 }
 
+// composeRecovery has the scripts of "Recovery with Compose". Those that need set_aside begin with its definition.
+type composeRecovery struct {
+	exportRunning, stopAndPlan, recoverNode2, restoreNode2, diff, importDifferences, startOthers, exportVolume string
+}
+
+func (c *composition) recovery() composeRecovery {
+	blocks := c.blocks("Recovery with Compose", 9)
+	setAside := blocks[0]
+	return composeRecovery{
+		exportRunning: blocks[1], stopAndPlan: blocks[2], recoverNode2: setAside + blocks[3], restoreNode2: setAside + blocks[4],
+		diff: blocks[5], importDifferences: blocks[6], startOthers: blocks[7], exportVolume: blocks[8],
+	}
+}
+
 // restore backs up and restores as the manual says, while an application runs on the host.
 func (c *composition) restore() {
 	app := startApplication(c.t, c.servers)
@@ -42,47 +56,43 @@ func (c *composition) restore() {
 	for _, s := range c.servers {
 		s.markDown()
 	}
-	blocks := c.blocks("Restore with Compose", 3)
-	setAllAside, startEmpty, importBackup := blocks[0], blocks[1], blocks[2]
+	steps := c.recovery()
 
-	c.runScript(c.defineSetAside() + setAllAside)
-	c.runScript(startEmpty)
-	status := shellExamples(c.t, deploymentPage, "Restore with Compose")[0]
-	var cmd *exec.Cmd
-	awaitShown(c.t, status, func() string {
-		cmd = c.script(status.line)
-		return screenOf(c.t, cmd)
-	})
-	requireExitCode(c.t, status, cmd)
-	app.awaitDenial()
-	c.runScript(importBackup)
+	c.run("stop")
+	c.runScript(steps.restoreNode2)
+	c.runScript(steps.startOthers)
+
 	awaitVoters(c.servers)
 	app.awaitRecovery()
 	require.Len(c.t, c.files("node?-*.tar"), 3, "the old volumes must have copies")
-	c.runScript("rm node?-*.tar")
 }
 
-// recover deletes the volume of node1, and recovers node2 as the manual says.
+// recover deletes the volume of node1, and recovers node2 as the manual says. A client then deletes the key "kept",
+// which comes back from the data of node3.
 func (c *composition) recover() {
 	c.run("rm", "-s", "-f", "node1")
 	shell(c.t, "docker", "volume", "rm", c.project+"_node1")
-	blocks := c.blocks("Recovery with Compose", 6)
-	exportAll, savePlans, recoverNode2, startOthers := blocks[0], blocks[1], blocks[2], blocks[3]
-	unpackCopy, copyVolume := blocks[4], blocks[5]
+	steps := c.recovery()
 
-	plans, _ := c.script("set +e\n" + exportAll + savePlans).CombinedOutput() // node1 has no keys, and a plan exits with 2.
-	require.Equal(c.t, 2, strings.Count(string(plans), ".plan:  last log entry"), "%s", plans)
-	exports := c.files("node2-*.jsonl")
-	require.Len(c.t, exports, 1)
-	require.Contains(c.t, readFile(c.t, exports[0]), `"key":"kept"`)
-	c.runScript(c.defineSetAside() + recoverNode2)
-	require.Contains(c.t, readFile(c.t, filepath.Join(c.dir, "recovered.jsonl")), `"key":"kept"`)
-	c.runScript(startOthers)
+	plans, _ := c.script("set +e\n" + steps.exportRunning + steps.stopAndPlan).CombinedOutput() // node1 has no keys, and a plan exits with 2.
+	require.Equal(c.t, 2, strings.Count(string(plans), "last log entry"), "%s", plans)
+	c.requireKeptIn("node2-running-*.jsonl")
+	c.runScript(steps.recoverNode2)
+	c.run("exec", "-T", "node2", "dbdb", "del", "kept")
+	c.runScript(strings.Replace(steps.diff, "FILE", "node3-disk-*.jsonl", 1))
+	c.runScript(`grep -v '"key":"counter"' differences.jsonl > chosen; mv chosen differences.jsonl`) // The application keeps counting.
+	c.runScript(steps.importDifferences)
+	c.runScript(steps.startOthers)
 
-	c.runScript(strings.Replace(unpackCopy, "COPY", "node3-*.tar", 1))
-	require.Contains(c.t, shell(c.t, binary, "log", filepath.Join(c.dir, "returned")), "node3 of cluster")
-	c.runScript("rm -r returned\n" + strings.Replace(copyVolume, "VOLUME:/data dbdb", c.project+"_node2:/data dbdb:"+c.project, 1))
-	require.FileExists(c.t, filepath.Join(c.dir, "returned/identity.json"))
+	c.runScript(strings.Replace(steps.exportVolume, "VOLUME:/data:ro dbdb", c.project+"_node2:/data:ro dbdb:"+c.project, 1))
+	c.requireKeptIn("returned.jsonl")
+}
+
+// requireKeptIn requires one backup with this name, which has the key "kept".
+func (c *composition) requireKeptIn(pattern string) {
+	backups := c.files(pattern)
+	require.Len(c.t, backups, 1)
+	require.Contains(c.t, readFile(c.t, backups[0]), `"key":"kept"`)
 }
 
 // blocks returns the scripts of a section of the manual, which must have this many.
@@ -91,8 +101,6 @@ func (c *composition) blocks(heading string, count int) []string {
 	require.Len(c.t, all, count, "%s, section %q", deploymentPage, heading)
 	return all
 }
-
-func (c *composition) defineSetAside() string { return c.blocks("Set a volume aside", 1)[0] }
 
 // files returns the paths of the files that the manual's commands have written.
 func (c *composition) files(pattern string) []string {

@@ -3,6 +3,7 @@ package kubernetes
 import (
 	"os"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -31,7 +32,8 @@ func TestManualScalesByCommandOnlyToStopAllPods(t *testing.T) {
 
 func TestRecoveryPodRunsLikeANode(t *testing.T) {
 	var recovery core.Pod
-	violations, err := json.UnmarshalStrict([]byte(inManual(t, `--overrides='([^']*)'`)[0]), &recovery)
+	overrides := strings.Replace(inManual(t, `(?s)--overrides='(.*?)' &&`)[0], "'$1'", inManual(t, `mount_claim (data-\S+)`)[0], 1)
+	violations, err := json.UnmarshalStrict([]byte(overrides), &recovery)
 	require.NoError(t, err)
 	require.Empty(t, violations)
 
@@ -40,7 +42,21 @@ func TestRecoveryPodRunsLikeANode(t *testing.T) {
 	claim := set.Spec.VolumeClaimTemplates[0].Name + "-" + set.Name + "-0"
 	assert.Equal(t, claim, recovery.Spec.Volumes[0].PersistentVolumeClaim.ClaimName)
 	assert.Equal(t, node.Containers[0].VolumeMounts[0], recovery.Spec.Containers[0].VolumeMounts[0])
+	assert.Equal(t, node.EnableServiceLinks, recovery.Spec.EnableServiceLinks)
 	assert.Equal(t, node.SecurityContext, recovery.Spec.SecurityContext)
 	assert.Equal(t, node.Containers[0].SecurityContext, recovery.Spec.Containers[0].SecurityContext)
 	assert.Equal(t, node.Containers[0].ImagePullPolicy, recovery.Spec.Containers[0].ImagePullPolicy)
+}
+
+func TestClaimOfARestoreIsTheOneThatTheStatefulSetWouldCreate(t *testing.T) {
+	var claim core.PersistentVolumeClaim
+	violations, err := json.UnmarshalStrict([]byte(inManual(t, `echo '([^']*)' \| kubectl create`)[0]), &claim)
+	require.NoError(t, err)
+	require.Empty(t, violations)
+
+	set := load(t).set
+	template := set.Spec.VolumeClaimTemplates[0]
+	assert.Equal(t, template.Name+"-"+set.Name+"-0", claim.Name)
+	assert.Equal(t, set.Spec.Selector.MatchLabels, claim.Labels)
+	assert.Equal(t, template.Spec, claim.Spec)
 }

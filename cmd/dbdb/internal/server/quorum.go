@@ -47,7 +47,8 @@ func waitingFor(info cluster.Info, b cluster.Backend, wait string) string {
 		return info.Forming
 	}
 	if len(info.Configuration.Members) == 0 {
-		return "waiting for the leader to send the log: this node's log is empty (can the leader reach its Raft port? If it was removed meanwhile, start it with --join)"
+		return "waiting for the leader to send the log: this node's log is empty (can the leader reach its Raft port? If it was removed meanwhile, start it with --join. " +
+			"If dbdb recover --from was interrupted, repeat that command)"
 	}
 	have, voters, missing := cluster.Quorum(info, b.Reachable)
 	switch {

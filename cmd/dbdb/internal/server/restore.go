@@ -138,7 +138,7 @@ func (r *restoration) write(fsys wal.FS) (err error) {
 		return fmt.Errorf("the restore may be incomplete, so repeat it before you start %s: %w", r.NodeID, err)
 	}
 	fmt.Fprintf(r.Out, "Done: %s is the only member of the new cluster %s.\n", r.NodeID, cluster.ShortCluster(dir.Identity().Cluster))
-	fmt.Fprintf(r.Out, "Start %s on %s, without --join, and go on with \"dbdb help recover\".\n", r.NodeID, r.DataDir)
+	fmt.Fprintf(r.Out, nextSteps, r.NodeID)
 	return nil
 }
 
