@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -84,7 +85,11 @@ func (w wire) on(m *machine) wire {
 
 // start starts a node, and waits until it is ready.
 func (w wire) start(name string, args ...string) *testNode {
-	n := w.newNode(name).start(append(args, w.nodeFlags...)...)
+	n := w.newNode(name)
+	if slices.Contains(args, "--bootstrap") {
+		args = append(args, peersFlag(n)) // A node that lists itself does not listen for 2 s.
+	}
+	n.start(append(args, w.nodeFlags...)...)
 	w.t.Cleanup(n.shutDown)
 	n.awaitLog(" starts")
 	testkit.Eventually(w.t, name+" is ready", func() bool {

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"dbdb/cmd/dbdb/cli"
 	"dbdb/httpapi/client"
@@ -130,7 +131,10 @@ func (n *testNode) shutDown() {
 func (n *testNode) awaitReady() *testNode {
 	n.t.Helper()
 	testkit.Eventually(n.t, n.name+" is ready", func() bool {
-		status, _ := n.call("GET", "/readyz", "")
+		status, body := n.call("GET", "/readyz", "")
+		if strings.Contains(body, " listens for ") {
+			time.Sleep(100 * time.Millisecond) // Hundreds of polls in those 2 s would only cost CPU.
+		}
 		return status == http.StatusOK
 	})
 	return n
