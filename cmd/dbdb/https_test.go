@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -124,29 +125,16 @@ func asDER(t *testing.T, path string) string {
 	return testkit.TempFile(t, "der", string(block.Bytes))
 }
 
-func TestErrorForABinaryTLSFileNamesItsConversion(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		cert, key := writeCertificate(t, t.TempDir())
-		derCert, derKey := asDER(t, cert), asDER(t, key)
-		// This is an empty PKCS #12 archive of version 3.
-		archive := testkit.TempFile(t, "tls.pfx", "\x30\x05\x02\x01\x03\x30\x00")
-		cases := []struct{ cert, key, want string }{
-			{derCert, key, "is a DER certificate, not PEM: convert it with: openssl x509 -inform der -in " + derCert},
-			{cert, derKey, "is a DER private key, not PEM: convert it with: openssl pkey -inform der -in " + derKey},
-			{archive, archive, "is a PKCS #12 archive, not PEM: convert it with: openssl pkcs12 -nodes -in " + archive},
-		}
-		for _, tc := range cases {
-			n := m.newNode("node1").start("--tls-cert", tc.cert, "--tls-key", tc.key)
-			assert.Equal(t, exitUsage, n.awaitExit())
-			assert.Contains(t, n.log.String(), tc.want)
-		}
-	})
-}
+func TestTLSFileMustBePEM(t *testing.T) {
+	cert, key := writeCertificate(t, t.TempDir())
+	for flags, want := range map[string]string{
+		"--tls-cert " + asDER(t, cert) + " --tls-key " + key: "cannot read the certificate: the file must be PEM",
+		"--tls-cert " + cert + " --tls-key " + asDER(t, key): "cannot read the private key: the file must be PEM",
+		"--tls-ca " + asDER(t, cert):                         "for --tls-ca: the file must be PEM",
+	} {
+		code, _, stderr := runOnce(t, nil, strings.Fields(nodeLine+" "+flags)...)
 
-func TestErrorForADERAuthorityNamesItsConversion(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		cert, _ := writeCertificate(t, t.TempDir())
-		_, _, stderr := m.runOnce(nil, "status", "--tls-ca", asDER(t, cert))
-		assert.Contains(t, stderr, "is a DER certificate, not PEM: convert it with: openssl x509 -inform der")
-	})
+		assert.Equal(t, exitUsage, code)
+		assert.Contains(t, stderr, want)
+	}
 }

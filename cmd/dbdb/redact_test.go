@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"dbdb/rpc"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 )
@@ -45,21 +46,23 @@ func TestSecretInPlaceOfItsFileIsNotPrinted(t *testing.T) {
 	secret := rpc.NewSecret()
 	pem := fmt.Sprintf("-----BEGIN PRIVATE KEY-----\n%s\n-----END PRIVATE KEY-----", secret)
 	for _, use := range fileFlags {
-		for _, value := range []string{secret, pem} {
+		for _, value := range []string{secret, pem, "correct-horse-battery-staple", strings.Repeat(secret, 100)} {
 			for _, message := range use.usageErrors(t, value) {
 				assert.NotContains(t, message, secret[:8], use)
+				assert.NotContains(t, message, "horse", use)
 				assert.Contains(t, message, "needs the name of a file", use)
 			}
 		}
 	}
 }
 
-func TestMissingFileOfSecretsIsNamed(t *testing.T) {
-	for _, use := range fileFlags {
-		for _, message := range use.usageErrors(t, "secrets/missing") {
-			assert.Contains(t, message, "open secrets/missing: no such file", use)
-		}
-	}
+func TestExistingFileIsNamed(t *testing.T) {
+	t.Chdir(t.TempDir())
+	testkit.WriteFile(t, "prod2eu7tokens", "")
+
+	_, _, stderr := runOnce(t, nil, "get", "x", "--token-file", "prod2eu7tokens")
+
+	assert.Contains(t, stderr, `invalid value "prod2eu7tokens" for --token-file: the file has no token`)
 }
 
 func TestCredentialsInAddressAreNotPrinted(t *testing.T) {

@@ -109,3 +109,20 @@ func TestEverySecretFileIsCheckedForAStaleMount(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, paths, o.SecretPaths)
 }
+
+func TestEverySecretFileHasASizeLimit(t *testing.T) {
+	cert, key := writeCertificate(t, t.TempDir())
+	for _, line := range []string{
+		nodeLine + " --cluster-key /dev/zero",
+		nodeLine + " --token-file /dev/zero",
+		nodeLine + " --tls-cert /dev/zero --tls-key " + key,
+		nodeLine + " --tls-key /dev/zero --tls-cert " + cert,
+		"get x --token-file /dev/zero",
+		"get x --tls-ca /dev/zero",
+	} {
+		code, _, stderr := runOnce(t, nil, strings.Fields(line)...)
+
+		assert.Equal(t, exitUsage, code, line)
+		assert.Contains(t, stderr, "larger than the limit of 4 MiB", line)
+	}
+}

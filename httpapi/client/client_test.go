@@ -252,7 +252,8 @@ func TestClientNeedsOnlyTheStandardLibrary(t *testing.T) {
 	out, err := exec.Command("go", "list", "-deps", "-f", nonStandardPaths, ".").CombinedOutput()
 
 	require.NoError(t, err, "%s", out)
-	assert.Equal(t, "dbdb/httpapi/client\n", string(out))
+	// The client shares only its helpers with the server.
+	assert.Equal(t, "dbdb/internal/secretfile\ndbdb/httpapi/client\n", string(out))
 }
 
 func TestErrorForAnEndpointOmitsItsPassword(t *testing.T) {
@@ -260,4 +261,10 @@ func TestErrorForAnEndpointOmitsItsPassword(t *testing.T) {
 
 	assert.ErrorContains(t, err, `invalid endpoint "…@localhost:8221"`)
 	assert.NotContains(t, err.Error(), "hunter")
+}
+
+func TestTokenInPlaceOfItsFileIsNotRepeated(t *testing.T) {
+	_, err := client.New(client.Config{TokenFile: "correct-horse-battery-staple"})
+
+	assert.EqualError(t, err, "invalid TokenFile: no such file or directory")
 }

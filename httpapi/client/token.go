@@ -1,12 +1,14 @@
 package client
 
 import (
-	"fmt"
+	"errors"
 	"os"
 	"strings"
 	"sync"
 	"time"
 	"unicode"
+
+	"dbdb/internal/secretfile"
 )
 
 // This file supplies the token, and rereads a token file so that tokens can be rotated.
@@ -35,22 +37,22 @@ func (s *tokenSource) get() (token string, err error) {
 
 func readToken(path string) (string, error) {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() { // a pipe cannot be read again
-		return "", fmt.Errorf("token file %s is not a regular file", path)
+		return "", errors.New("it is not a regular file")
 	}
-	text, err := os.ReadFile(path)
+	text, err := secretfile.ReadText(path)
 	if err != nil {
 		return "", err
 	}
 	for line := range strings.Lines(strings.NewReplacer("\ufeff", "", "\r", "\n").Replace(string(text))) {
 		switch words := strings.Fields(line); {
 		case len(words) == 0 || words[0][0] == '#':
-		case strings.ContainsFunc(line, func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) }):
-			return "", fmt.Errorf("token file %s is not plain text: save it as UTF-8", path)
+		case strings.ContainsFunc(words[0], unicode.IsControl): // The token would corrupt a request's header.
+			return "", errors.New("the token has a control character")
 		case len(words) > 1 && words[1][0] != '#' && !strings.HasPrefix(words[1], "read:") && !strings.HasPrefix(words[1], "write:"):
-			return "", fmt.Errorf("token file %s has several words on a line: only permissions, or a comment after a #, may follow the token", path)
+			return "", errors.New("the file has several words on a line: only permissions, or a comment after a #, may follow the token")
 		default:
 			return words[0], nil
 		}
 	}
-	return "", fmt.Errorf("token file %s has no token", path)
+	return "", errors.New("the file has no token")
 }

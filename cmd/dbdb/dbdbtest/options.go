@@ -27,7 +27,7 @@ func TokenFile(t testing.TB, path string) Option {
 		var err error
 		cfg.Client.Tokens, err = tokens.Open(path)
 		if err != nil {
-			t.Fatalf("dbdbtest: %s: %v", path, err)
+			t.Fatalf("dbdbtest: invalid TokenFile: %v", err)
 		}
 	}
 }

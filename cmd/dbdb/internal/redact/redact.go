@@ -3,10 +3,9 @@
 package redact
 
 import (
+	"errors"
+	"fmt"
 	"os"
-	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 )
 
@@ -40,67 +39,13 @@ func File(set func(string) error) func(string) error {
 	}
 }
 
-// CheckFileName returns an *Error if value names no file, and looks like a key, a token or a certificate.
-// A wrong guess changes only the message, because the file could not have been opened anyway. A token that is very
-// short, or that consists of words, passes for a name.
+// CheckFileName returns an *Error if value names no file. Such a value may be the secret itself, and no rule can
+// tell a secret from a mistyped name.
 func CheckFileName(value string) error {
 	_, err := os.Lstat(value)
-	if err == nil || !looksLikeContent(strings.TrimSpace(value)) {
+	if err == nil {
 		return nil
 	}
-	return &Error{Shown: "…", problem: "it needs the name of a file, and no file has this name. The value is not shown, because it looks like a secret"}
+	cause := errors.Unwrap(err) // The error of Lstat repeats the value.
+	return &Error{Shown: "…", problem: fmt.Sprintf("it needs the name of a file: %v (the value is not shown, because it may be a secret)", cause)}
 }
-
-// These patterns are compiled on each use, so that they do not slow the start of every command.
-const (
-	// fileSyntax matches a second line, a PEM header, a token's permission or a comment.
-	fileSyntax = `[\r\n]|-----BEGIN|\s(read|write):|(^|\s)#`
-	// pathStart matches how a path begins. Base64 may begin with a slash too, but hardly ever with a word after it.
-	pathStart = `^(\.\.?|~|/[A-Za-z][a-z]{2,})/`
-	// extension matches the end of a name such as node.pem or node.p12.
-	extension = `\.[a-z][a-z0-9]{1,4}$`
-	// readable matches a part of a name that a person has chosen, such as ClusterKey2, TLS, 2025 or k8s.
-	readable = `^(([A-Z]?[a-z]{2,})+\d*|[A-Z]{0,11}\d{0,8}|[a-z0-9]{1,4})$`
-)
-
-const (
-	// minTokenBytes is the shortest text that can be told from a name.
-	minTokenBytes = 12
-	// maxPartBytes is the longest text between two separators that counts as readable.
-	maxPartBytes = 23
-)
-
-func looksLikeContent(value string) bool {
-	if matches(fileSyntax, value) {
-		return true
-	}
-	if matches(pathStart, value) || isInExistingDirectory(value) {
-		return false
-	}
-	return slices.ContainsFunc(strings.Fields(value), looksLikeToken)
-}
-
-// isInExistingDirectory reports whether path names a directory that exists, other than . or /, before its last part.
-func isInExistingDirectory(path string) bool {
-	dir := filepath.Dir(path)
-	_, err := os.Stat(dir)
-	return err == nil && dir != "." && dir != "/"
-}
-
-// looksLikeToken reports whether a word seems to be random text.
-func looksLikeToken(word string) bool {
-	// A path may contain a hash, but only base64 has both slashes and capital letters.
-	isLowerCasePath := strings.Contains(word, "/") && word == strings.ToLower(word)
-	if len(word) < minTokenBytes || isLowerCasePath || matches(extension, word) {
-		return false
-	}
-	isSeparator := func(r rune) bool { return strings.ContainsRune(`/\-_.${}"'`, r) }
-	for part := range strings.FieldsFuncSeq(word, isSeparator) {
-		if len(part) > maxPartBytes || !matches(readable, part) {
-			return true
-		}
-	}
-	return false
-}
-
-func matches(pattern, text string) bool { return regexp.MustCompile(pattern).MatchString(text) }

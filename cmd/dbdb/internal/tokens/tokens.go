@@ -10,7 +10,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"dbdb/cmd/dbdb/cli"
+	"dbdb/internal/secretfile"
 	"dbdb/kvstore/api"
 )
 
@@ -63,7 +63,7 @@ func (f *File) ForNode() string {
 // Read reloads the file. After a *LineError, the valid lines are in effect and the other tokens are disabled:
 // a typo must not preserve permissions that the edit was meant to remove. Any other error changes nothing.
 func (f *File) Read() error {
-	text, err := cli.ReadText(f.path)
+	text, err := secretfile.ReadText(f.path)
 	if err != nil {
 		return err
 	}

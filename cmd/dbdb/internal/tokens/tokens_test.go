@@ -92,8 +92,8 @@ func TestReloadAddsNoTokenThatResemblesAPermission(t *testing.T) {
 func TestOpenRejectsFilesWithoutTokens(t *testing.T) {
 	for text, want := range map[string]string{
 		"# secret\n":         "the file has no token",
-		"\xff\xfes\x00e\x00": "the file is UTF-16 (PowerShell's default): save it as UTF-8",
-		`{\rtf1 secret}`:     "the file is rich text (RTF): save it as plain text",
+		"\xff\xfes\x00e\x00": "the file is not plain text: save it as UTF-8",
+		`{\rtf1 secret}`:     "line 1: word 2 is not read:<prefix> or write:<prefix>: write one token per line, and comments after a #",
 	} {
 		_, err := openText(t, text)
 		assert.EqualError(t, err, want)

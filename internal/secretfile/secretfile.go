@@ -1,0 +1,61 @@
+// Package secretfile reads the files that hold tokens, keys and certificates, for nodes and for clients.
+package secretfile
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+)
+
+// MaxBytes limits a file, which a node reads every second. A system's whole bundle of CA certificates has
+// about 200 KiB.
+const MaxBytes = 4 << 20
+
+// ByteOrderMark is what Notepad and other editors write at the start of a UTF-8 file.
+const ByteOrderMark = "\ufeff"
+
+// Read returns the content of a file, without a byte order mark. Its errors omit the path, because a user may
+// have given the secret itself in place of its file.
+func Read(path string) ([]byte, error) {
+	content, err := readAtMost(path, MaxBytes+1)
+	if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
+		err = pathErr.Err
+	}
+	if err != nil {
+		return nil, err
+	}
+	if len(content) > MaxBytes {
+		return nil, fmt.Errorf("the file is larger than the limit of %d MiB", MaxBytes>>20)
+	}
+	return bytes.TrimPrefix(content, []byte(ByteOrderMark)), nil
+}
+
+func readAtMost(path string, limit int64) ([]byte, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	return io.ReadAll(io.LimitReader(file, limit))
+}
+
+// ReadText is like Read, but also calls CheckText.
+func ReadText(path string) ([]byte, error) {
+	text, err := Read(path)
+	if err != nil {
+		return nil, err
+	}
+	return text, CheckText(text)
+}
+
+// CheckText rejects content with a NUL byte, which binary formats and UTF-16 have. utf8.Valid would accept UTF-16
+// that lacks a byte order mark, and would reject a harmless comment in Latin-1.
+func CheckText(content []byte) error {
+	if bytes.IndexByte(content, 0) >= 0 {
+		return errors.New("the file is not plain text: save it as UTF-8")
+	}
+	return nil
+}
