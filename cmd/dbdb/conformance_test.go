@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"crypto/tls"
+	"encoding/base64"
 	"fmt"
 	"io"
 	"net"
@@ -46,7 +47,7 @@ var wires = map[string]wire{
 }
 
 const (
-	bearerHeader = "Authorization: Bearer secret\r\n"
+	bearerHeader = "Authorization: Bearer " + wireToken + "\r\n"
 	otherHeader  = "X-Other: 1\r\n" // The fast path leaves a request with an unknown header to net/http.
 )
 
@@ -67,6 +68,9 @@ func onEveryRealWire(t *testing.T, test func(*testing.T, wire)) {
 	}
 }
 
+// wireToken is the token of the wires that require one.
+const wireToken = "secret-4f1c9a7e4f1c"
+
 // on returns the wire for a machine. It creates the certificate and token files, and adds the flags that name them.
 func (w wire) on(m *machine) wire {
 	w.machine = m
@@ -76,7 +80,7 @@ func (w wire) on(m *machine) wire {
 		w.nodeFlags = []string{"--tls-cert", cert, "--tls-key", key}
 	}
 	if w.token {
-		file := testkit.TempFile(w.t, "tokens", "secret")
+		file := testkit.TempFile(w.t, "tokens", wireToken)
 		w.clientFlags = append(w.clientFlags, "--token-file", file)
 	}
 	w.nodeFlags = append(w.nodeFlags, w.clientFlags...)
@@ -174,17 +178,18 @@ func (w wire) call(n *testNode, line, body string) wireResponse {
 	return w.send(n, w.request(line, body), keepOpen)
 }
 
-// The node's token is "secret". A client may send it as a bearer token, or as the password of basic authentication.
+// A client may send the token as a bearer token, or as the password of basic authentication.
 func TestHTTPAuthSchemeIsCaseInsensitive(t *testing.T) {
+	password := base64.StdEncoding.EncodeToString([]byte(":" + wireToken))
 	cases := map[string]int{
-		"bearer secret":      http.StatusOK,
-		"BEARER   secret":    http.StatusOK,
-		"basic OnNlY3JldA==": http.StatusOK,           // This is ":secret" in base64.
-		"bearer SECRET":      http.StatusUnauthorized, // The token itself is case-sensitive.
-		"bearer":             http.StatusUnauthorized,
-		"bearersecret":       http.StatusUnauthorized,
-		"Digest secret":      http.StatusUnauthorized,
-		"Basic secret":       http.StatusUnauthorized,
+		"bearer " + wireToken:                  http.StatusOK,
+		"BEARER   " + wireToken:                http.StatusOK,
+		"basic " + password:                    http.StatusOK,
+		"bearer " + strings.ToUpper(wireToken): http.StatusUnauthorized, // The token itself is case-sensitive.
+		"bearer":                               http.StatusUnauthorized,
+		"bearer" + wireToken:                   http.StatusUnauthorized,
+		"Digest " + wireToken:                  http.StatusUnauthorized,
+		"Basic " + wireToken:                   http.StatusUnauthorized,
 	}
 	for _, name := range []string{"token", "token-tls"} {
 		t.Run(name, func(t *testing.T) {

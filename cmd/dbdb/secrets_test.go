@@ -32,7 +32,8 @@ func TestNodesLogTheSameFingerprintForEachRotationStep(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		oldKey, newKey := rpc.NewSecret()+"\n", rpc.NewSecret()+"\n"
 		keyFile := testkit.TempFile(t, "key", oldKey)
-		tokenFile := testkit.TempFile(t, "tokens", "admin\n")
+		oldToken, newToken := "admin-4f1c9a7e4f1c\n", "hunter2-7c41d07c41\n"
+		tokenFile := testkit.TempFile(t, "tokens", oldToken)
 		flags := []string{"--cluster-key", keyFile, "--token-file", tokenFile}
 		node1 := m.newNode("node1").start(append(flags, "--bootstrap")...).awaitReady()
 		node2 := m.newNode("node2").start(append(flags, "--join", node1.addr())...).awaitReady()
@@ -41,8 +42,8 @@ func TestNodesLogTheSameFingerprintForEachRotationStep(t *testing.T) {
 			{keyFile, oldKey + newKey}, // Accept the new key.
 			{keyFile, newKey + oldKey}, // Use the new key.
 			{keyFile, newKey},          // Revoke the old key.
-			{tokenFile, "admin\nhunter2\n"},
-			{tokenFile, "hunter2\n"},
+			{tokenFile, oldToken + newToken},
+			{tokenFile, newToken},
 		}
 		for _, step := range steps {
 			testkit.WriteFile(t, step.path, step.text)
@@ -62,30 +63,31 @@ func TestNodesLogTheSameFingerprintForEachRotationStep(t *testing.T) {
 }
 
 // A token may be followed by permissions, such as read:config/. A token without any is a full token, which may do
-// everything. A node warns once about each line that seems to be a full token by mistake.
-func TestReloadWarnsAboutAccidentalFullTokens(t *testing.T) {
+// everything.
+func TestReloadWarnsOnceAboutAScopedTokenThatHasBecomeFull(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
-		token := rpc.NewSecret()
+		const token = "0b9d6a52-7f1e-4c38-9a44-d2e86b1c05f7"
 		tokenFile := testkit.TempFile(t, "tokens", token+" read:config/\n")
-		// The test counts all warnings. On a small disk, the default quota would cause another warning.
-		n := m.newNode("node1").start("--bootstrap", "--token-file", tokenFile, "--quota", "1MiB").awaitReady()
+		n := m.newNode("node1").start("--bootstrap", "--token-file", tokenFile).awaitReady()
 
-		heading := "[apps]\n" // The format has no headings, so this line is a token.
-		commentedOut := token + " #read:config/\n"
-		testkit.WriteFile(t, tokenFile, heading+commentedOut)
-		time.Sleep(5 * reloadInterval) // Later reloads must not repeat the warnings.
+		testkit.WriteFile(t, tokenFile, "# apps\n"+token+"\n")
+		time.Sleep(5 * reloadInterval) // Later reloads must not repeat the warning.
 
-		// The warnings follow the message about the reload. Without a cluster key, a fingerprint omits the tokens
-		// that dbdb has not generated, such as "[apps]". The message ends by saying so.
+		// The warning follows the message about the reload. Without a cluster key, a fingerprint omits the tokens
+		// that dbdb has not generated.
 		log := n.log.String()
-		_, afterReload, found := strings.Cut(log, `which omits 1 not made by \"dbdb key\"`)
-		require.True(t, found, "the node did not log the reload")
-		nextLines := strings.Split(afterReload, "\n")[1:]
-		require.GreaterOrEqual(t, len(nextLines), 2)
-		assert.Regexp(t, `easy to guess.* line=1$`, nextLines[0])
-		assert.Regexp(t, `now has full access.* line=2$`, nextLines[1])
-		assert.Equal(t, 2, strings.Count(log, "level=WARN"))
+		assert.Regexp(t, `which omits 1 not made by .*\n.*now has full access.* line=2\n`, log)
+		assert.Equal(t, 1, strings.Count(log, "now has full access"))
 	})
+}
+
+func TestNodeDoesNotStartWithAHeadingInItsTokenFile(t *testing.T) {
+	tokenFile := testkit.TempFile(t, "tokens", rpc.NewSecret()+"\n[apps]\n")
+
+	code, _, stderr := runOnce(t, nil, "--token-file", tokenFile)
+
+	assert.Equal(t, exitUsage, code)
+	assert.Contains(t, stderr, "line 2: the first word is not a token")
 }
 
 // A container that mounts a single file keeps seeing the old file after the host replaces it, so a revoked secret

@@ -22,6 +22,7 @@ func RequestTimeout(d time.Duration) Option {
 }
 
 // TokenFile makes the nodes require the tokens in this file, like --token-file. They reload it every second.
+// Unlike with that flag, any word may be a token, such as "admin".
 func TokenFile(t testing.TB, path string) Option {
 	return func(cfg *server.Config) {
 		var err error

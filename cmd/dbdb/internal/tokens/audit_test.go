@@ -10,15 +10,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// These tests check what a node logs about its token file: warnings about likely mistakes, and a fingerprint
+// These tests check what a node logs about its token file: a warning about a likely mistake, and a fingerprint
 // with which operators compare nodes. A scoped token is followed by permissions, such as "read:a/". A full
 // token has no such list, and may do everything.
 
-// These tokens look random enough to cause no warning.
 const root, app = "4f1c9a7e4f1c9a7e", "7c41d07c41d07c41"
 
-// warningsOfLast loads each text in turn, and returns the warnings about the last one.
-func warningsOfLast(t *testing.T, texts ...string) (warnings []Warning) {
+// warningsOfLast loads each text in turn, and returns the lines of the last one that cause a warning.
+func warningsOfLast(t *testing.T, texts ...string) (warnings []int) {
 	f, err := openText(t, texts[0])
 	require.NoError(t, err)
 	var audit Audit
@@ -32,13 +31,12 @@ func warningsOfLast(t *testing.T, texts ...string) (warnings []Warning) {
 
 func TestScopedTokenThatBecomesFullIsWarnedAboutOnce(t *testing.T) {
 	const scoped, full = root + "\n" + app + " read:a/", root + "\n" + app
-	warning := []Warning{{Line: 2, Text: madeFull}}
+	warning := []int{2}
 	for name, tc := range map[string]struct {
 		versions []string // the successive contents of the file
-		want     []Warning
+		want     []int
 	}{
 		"permissions deleted":       {versions: []string{scoped, full}, want: warning},
-		"permissions commented out": {versions: []string{scoped, full + " #read:a/"}, want: warning},
 		"disabled by a typo first":  {versions: []string{scoped, full + " raed:a/", full}, want: warning},
 		"removed first":             {versions: []string{scoped, root, full}, want: warning},
 		"made full a second time":   {versions: []string{scoped, full, scoped, full}, want: warning},
@@ -48,31 +46,6 @@ func TestScopedTokenThatBecomesFullIsWarnedAboutOnce(t *testing.T) {
 		warnings := warningsOfLast(t, tc.versions...)
 
 		assert.Equal(t, tc.want, warnings, name)
-	}
-}
-
-func TestPermissionsInACommentAreWarnedAbout(t *testing.T) {
-	for _, rest := range []string{" #read:a/", " # write:a/ read:b/", "#read:a/"} {
-		warnings := warningsOfLast(t, app+rest)
-		assert.Equal(t, []Warning{{Line: 1, Text: commentedOut}}, warnings, rest)
-	}
-	for _, rest := range []string{" # operators", " read:a/ #write:a/", " # not read:a/"} {
-		warnings := warningsOfLast(t, app+rest)
-		assert.Empty(t, warnings, rest)
-	}
-}
-
-func TestGuessableTokenIsWarnedAbout(t *testing.T) {
-	for _, text := range []string{
-		"[apps]", "[team-1-applications]", "ProductionApplications:", "--------------------", "${DBDB_ADMIN_TOKEN}",
-		"token,permissions", "a1b2c3", "changeme write:a/",
-	} {
-		warnings := warningsOfLast(t, root, root+"\n"+text)
-		assert.Equal(t, []Warning{{Line: 2, Text: guessable}}, warnings, text)
-	}
-	for _, token := range []string{rpc.NewSecret(), app, "0b9d6a52-7f1e-4c38-9a44-d2e86b1c05f7", "qXvTmRwLkZpHsNbYcJ=="} {
-		warnings := warningsOfLast(t, token)
-		assert.Empty(t, warnings, token)
 	}
 }
 

@@ -1,9 +1,7 @@
 package tokens
 
 import (
-	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -31,11 +29,9 @@ type line struct {
 	number      int
 	text        string // without its comment, and with single spaces
 	token       string
-	indented    bool
+	comment     string // from its # on, and with single spaces
 	permissions api.Permissions
 	err         error
-
-	hidesPermissions bool // its first # is followed by a permission
 }
 
 // grant is the meaning of a line, whatever its formatting.
@@ -43,61 +39,26 @@ type grant struct{ token, scope string }
 
 func (l line) grant() grant { return grant{l.token, l.permissions.Scope()} }
 
-var (
-	// normalize also removes the byte order marks that concatenated files have in the middle.
-	normalize = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\ufeff", "")
-	// permissionLike matches "read:a/" and "token,read:a/", but not a token such as "ci-read:3f2a".
-	permissionLike = regexp.MustCompile(`(?i)(^\W*|[,;])(read|write):`)
-	// hiddenPermission matches "token #read:a/" and "token#read:a/".
-	hiddenPermission = regexp.MustCompile(`^[^#]*#+\s*(read|write):\S`)
-	// prefixEnd matches how a key prefix usually ends.
-	prefixEnd = regexp.MustCompile(`[/:.*]\W*$`)
-)
+// normalize also removes the byte order marks that concatenated files have in the middle.
+var normalize = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\ufeff", "")
 
 // parse returns the lines that are not blank or comments.
 func parse(text string) (lines []line) {
 	for k, text := range strings.Split(normalize.Replace(text), "\n") {
 		words := strings.Fields(text)
-		if comment := slices.IndexFunc(words, func(w string) bool { return w[0] == '#' }); comment >= 0 {
-			words = words[:comment]
+		comment := ""
+		if at := slices.IndexFunc(words, func(w string) bool { return w[0] == '#' }); at >= 0 {
+			comment = strings.Join(words[at:], " ")
+			words = words[:at]
 		}
 		if len(words) == 0 {
 			continue
 		}
-		l := line{number: k + 1, text: strings.Join(words, " "), token: words[0], indented: !strings.HasPrefix(text, words[0])}
+		l := line{number: k + 1, text: strings.Join(words, " "), token: words[0], comment: comment}
 		l.permissions, l.err = parsePermissions(words[1:])
-		l.hidesPermissions = hiddenPermission.MatchString(text)
 		lines = append(lines, l)
 	}
 	return lines
-}
-
-// rejectMisplaced invalidates each line that begins with a permission, which would otherwise become a
-// guessable full token. There is one exception, because "read:3f2a" was a valid token before permissions
-// existed. At startup, when initial is nil, a file without scoped tokens may contain such a token. A reload
-// accepts such a token only if it is in initial, the table from startup.
-func rejectMisplaced(lines []line, initial *table) {
-	unscoped := !slices.ContainsFunc(lines, func(l line) bool { return !l.permissions.Full })
-	isOldToken := func(l *line) bool {
-		if initial != nil {
-			return l.permissions.Full && initial.permissions[hash(l.token)] != nil
-		}
-		return unscoped && !l.indented && !prefixEnd.MatchString(l.token)
-	}
-	for k := range lines {
-		l := &lines[k]
-		at := permissionLike.FindStringIndex(l.token)
-		if at == nil || isOldToken(l) {
-			continue
-		}
-		l.err = errors.New("write the token first, then a space, then its permissions on the same line")
-		// The permission may have wrapped from the line above. Disable that line's token, which could
-		// otherwise be left with full access.
-		if at[0] == 0 && k > 0 {
-			above := lines[k-1]
-			l.token, l.err = above.token, fmt.Errorf("%w (this may belong to the token of line %d)", l.err, above.number)
-		}
-	}
 }
 
 // parsePermissions sorts the prefixes, so that equal permissions have the same Scope.

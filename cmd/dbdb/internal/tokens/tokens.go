@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"os"
 	"slices"
 	"sync/atomic"
@@ -16,10 +17,14 @@ import (
 
 // File is a reloadable token file.
 type File struct {
-	path    string
-	current atomic.Pointer[table]
-	initial *table // as Open found it
+	path            string
+	strict          bool // whether the rules of slips.go apply
+	current         atomic.Pointer[table]
+	hadOnlyComments atomic.Bool // at the last read
 }
+
+// ErrRevoked is the result of a reload that has revoked all tokens.
+var ErrRevoked = errors.New("the file has only comments")
 
 // table holds the enabled tokens of one version of the file.
 type table struct {
@@ -34,12 +39,27 @@ func (t *table) enabled() []line {
 	return slices.DeleteFunc(slices.Clone(t.lines), func(l line) bool { return t.permissions[hash(l.token)] == nil })
 }
 
-// Open reads a token file. Any invalid line is an error.
+// sharesTokenWith reports whether one of the lines has a token of the table, even a disabled one.
+func (t *table) sharesTokenWith(lines []line) bool {
+	known := map[string]bool{}
+	for _, l := range t.lines {
+		known[l.token] = true
+	}
+	return slices.ContainsFunc(lines, func(l line) bool { return known[l.token] })
+}
+
+// Open reads the token file of a client, or of a node inside a test. Any invalid line is an error, but any word may be
+// a token, because nodes of older releases accept any word.
 func Open(path string) (*File, error) {
 	f := &File{path: path}
-	err := f.Read()
-	f.initial = f.current.Load()
-	return f, err
+	return f, f.Read()
+}
+
+// OpenStrict reads the token file of a node. It is like Open, but the rules of slips.go apply to this read and to
+// each reload.
+func OpenStrict(path string) (*File, error) {
+	f := &File{path: path, strict: true}
+	return f, f.Read()
 }
 
 // RegularPath returns the file's path, or "" for a pipe, which cannot be read again.
@@ -61,21 +81,48 @@ func (f *File) ForNode() string {
 }
 
 // Read reloads the file. After a *LineError, the valid lines are in effect and the other tokens are disabled:
-// a typo must not preserve permissions that the edit was meant to remove. Any other error changes nothing.
+// a typo must not preserve permissions that the edit was meant to remove. After ErrRevoked, all tokens are
+// disabled. Any other error changes nothing.
 func (f *File) Read() error {
+	hadOnlyComments := f.hadOnlyComments.Swap(false)
 	text, err := secretfile.ReadText(f.path)
 	if err != nil {
 		return err
 	}
 	lines := parse(string(text))
-	if len(lines) == 0 {
+	if len(lines) > 0 {
+		return f.load(lines, bytes.HasSuffix(text, []byte("\n")))
+	}
+
+	// A file that is half written may be empty, or may end after its heading. So only comments revoke the
+	// tokens, and only if they are still alone at the next reload.
+	hasOnlyComments := bytes.Contains(text, []byte("#"))
+	f.hadOnlyComments.Store(hasOnlyComments)
+	old := f.current.Load()
+	if old == nil || !hasOnlyComments || !hadOnlyComments {
 		return errors.New("the file has no token")
 	}
-	rejectMisplaced(lines, f.initial)
-	if old := f.current.Load(); old != nil && !bytes.HasSuffix(text, []byte("\n")) && isCutOff(lines[len(lines)-1], old.lines) {
+	f.current.Store(&table{lines: old.lines}) // The next version is still compared with the old lines.
+	return ErrRevoked
+}
+
+// load puts the valid lines into effect.
+func (f *File) load(lines []line, endsWithNewline bool) error {
+	old := f.current.Load()
+	isReload := old != nil
+	if isReload && !endsWithNewline && isCutOff(lines[len(lines)-1], old.lines) {
 		return errors.New("the last line seems to be cut off: if it is complete, end the file with a newline")
 	}
+	if f.strict {
+		rejectSlips(lines)
+	}
 	disabled, err := validate(lines)
+	if isReload && err != nil && !old.sharesTokenWith(lines) {
+		// This may be another kind of file, such as a certificate. Its public lines of base64 have the form of tokens.
+		f.current.Store(&table{lines: old.lines})
+		return fmt.Errorf("%w; the file has none of its former tokens, so its other lines are disabled too", err)
+	}
+
 	t := &table{permissions: map[[sha256.Size]byte]*api.Permissions{}, lines: lines}
 	for _, l := range lines {
 		if disabled[l.token] {
@@ -96,16 +143,6 @@ func (f *File) Permissions(token string) *api.Permissions {
 	return f.current.Load().permissions[hash(token)]
 }
 
-// Ambiguous returns the line numbers of the full tokens that resemble a permission.
-func (f *File) Ambiguous() (numbers []int) {
-	for _, l := range f.current.Load().lines {
-		if l.err == nil && permissionLike.MatchString(l.token) {
-			numbers = append(numbers, l.number)
-		}
-	}
-	return numbers
-}
-
 // hash returns the token's SHA-256. It copies the token to a buffer on the stack, because []byte(token) would
 // allocate for every request.
 func hash(token string) [sha256.Size]byte {
@@ -114,3 +151,7 @@ func hash(token string) [sha256.Size]byte {
 
 // Accepts reports whether a token is enabled, whatever its scope. It is part of the exported client.Tokens.
 func (f *File) Accepts(token string) bool { return f.Permissions(token) != nil }
+
+// Ambiguous returns nil, because no token of a node can resemble a permission. It is part of the exported
+// client.Tokens.
+func (f *File) Ambiguous() (numbers []int) { return nil }

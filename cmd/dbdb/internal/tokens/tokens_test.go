@@ -44,51 +44,6 @@ func TestFormattingDoesNotChangePermissions(t *testing.T) {
 	}
 }
 
-// A token that resembles a permission and was accepted at startup stays valid. That holds even after a typo
-// has disabled it for one reload, and after the file has gained a scoped token.
-func TestTokenMayContainAPermissionsName(t *testing.T) {
-	for _, token := range []string{
-		"ci-read:3f2a", "svc.write:3f2a", "svc:read:3f2a", "reader:3f2a", "read:3f2a", "write:3f/2a==", "ci,read:3f2a",
-	} {
-		f, err := openText(t, token+"\n")
-		require.NoError(t, err, token)
-
-		testkit.WriteFile(t, f.path, token+" typo\n")
-		err = f.Read()
-		require.Error(t, err)
-
-		testkit.WriteFile(t, f.path, token+"\napp read:a/\n")
-		err = f.Read()
-		require.NoError(t, err, token)
-		assert.Equal(t, &api.Permissions{Full: true}, f.Permissions(token))
-	}
-}
-
-func TestOpenRejectsAKeyPrefixAsAToken(t *testing.T) {
-	for _, word := range []string{
-		"read:config/", "write:*", "read:", `"read:a/"`, "read:k8s/", "read:app.",
-		"  write:team-a", "app,read:v1/", "read:3f2a\napp read:a/",
-	} {
-		_, err := openText(t, "secret\n"+word+"\n")
-		assert.ErrorContains(t, err, "line 2: write the token first", word)
-	}
-}
-
-// "write:team-a" looks like a permission that has wrapped from the line above, so neither line may grant access.
-func TestReloadAddsNoTokenThatResemblesAPermission(t *testing.T) {
-	f, err := openText(t, "root\n")
-	require.NoError(t, err)
-
-	testkit.WriteFile(t, f.path, "root\nwrapped\nwrite:team-a\n")
-	for range 2 {
-		err = f.Read()
-		require.ErrorAs(t, err, new(*LineError))
-		assert.True(t, f.Accepts("root"))
-		assert.False(t, f.Accepts("wrapped"))
-		assert.False(t, f.Accepts("write:team-a"))
-	}
-}
-
 func TestOpenRejectsFilesWithoutTokens(t *testing.T) {
 	for text, want := range map[string]string{
 		"# secret\n":         "the file has no token",
@@ -110,13 +65,6 @@ func TestInvalidLineFailsOpenAndDisablesItsTokenOnReload(t *testing.T) {
 		`secret read:"a/"`:              "line 2: word 2 has quotes",
 		"secret read:a/, read:b/":       "line 2: word 2 has quotes or a trailing comma",
 		"secret read:caf\xe9/":          "line 2: word 2 is not UTF-8",
-		"secret,read:a/":                "line 2: write the token first",
-		"secret\n  read:a/":             "on the same line (this may belong to the token of line 2)",
-		"secret\nread:a":                "line 3: write the token first",
-		"secret\nread:*":                "line 3: write the token first",
-		"secret\nread:":                 "line 3: write the token first",
-		"secret\nread:a write:b":        "line 3: write the token first",
-		"secret\n\"read:a/\"":           "line 3: write the token first",
 		"secret read:a/\nsecret":        "line 3: line 2 has the same token with other permissions",
 		"secret a\nb c\nd e\nf g":       "after a #; and 1 more",
 		"secret\nsecret write:*":        "line 3: line 2 has the same token",
@@ -187,4 +135,50 @@ func TestLookupDoesNotAllocate(t *testing.T) {
 	allocations := testing.AllocsPerRun(100, func() { f.Permissions(token) })
 
 	assert.Zero(t, allocations)
+}
+
+func TestCommentsAloneRevokeAllTokensAtTheSecondReload(t *testing.T) {
+	f, err := openText(t, root+"\n")
+	require.NoError(t, err)
+	testkit.WriteFile(t, f.path, "# revoked: "+root+"\n")
+
+	require.Error(t, f.Read())
+	assert.True(t, f.Accepts(root), "the file may be half written")
+
+	require.ErrorIs(t, f.Read(), ErrRevoked)
+	assert.False(t, f.Accepts(root))
+}
+
+func TestHalfWrittenFilesKeepTheTokens(t *testing.T) {
+	for name, versions := range map[string][]string{
+		"empty":                        {"", "", ""},
+		"blank":                        {"\n", " \r\n", "\ufeff\n"},
+		"a heading, never twice alone": {"# tokens\n", "", "# tokens\n", root + "\n", "# tokens\n"},
+	} {
+		f, err := openText(t, root+"\n")
+		require.NoError(t, err)
+
+		for _, text := range versions {
+			testkit.WriteFile(t, f.path, text)
+			_ = f.Read()
+			assert.True(t, f.Accepts(root), name)
+		}
+	}
+}
+
+func TestLinesOfAnotherKindOfFileDoNotBecomeTokens(t *testing.T) {
+	const public = "MIIBhTCCASugAwIBAgIQIRi6zePL6mKjOipn"
+	for format, text := range map[string]string{
+		"PEM":       "-----BEGIN CERTIFICATE-----\n" + public + "\n-----END CERTIFICATE-----\n",
+		"rich text": `{\rtf1 ` + root + `{\*\themedata` + "\n" + public + "\n}}\n",
+	} {
+		f, err := openStrictly(t, root+"\n")
+		require.NoError(t, err)
+		testkit.WriteFile(t, f.path, text)
+
+		for range 2 {
+			require.Error(t, f.Read(), format)
+			assert.False(t, f.Accepts(public), format)
+		}
+	}
 }

@@ -1,0 +1,87 @@
+package tokens
+
+import (
+	"testing"
+
+	"dbdb/rpc"
+	"dbdb/tests/testkit"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func openStrictly(t *testing.T, text string) (*File, error) {
+	return OpenStrict(testkit.TempFile(t, "tokens", text))
+}
+
+func TestGeneratedTokensHaveTheForm(t *testing.T) {
+	for source, token := range map[string]string{
+		"dbdb key":                 rpc.NewSecret(),
+		"hex with only digits":     "01234567890123456789012345678901",
+		"hex with only letters":    "abcdefabcdefabcdefabcdefabcdefab",
+		"base64 without a digit":   "qXvTmRwL+kZpHsNb/YcJqXvTmRwLkZpH",
+		"base64 with padding":      "k7Qp/2mXv9Ld+Rt4Wz8Nc1==",
+		"uuidgen":                  "0b9d6a52-7f1e-4c38-9a44-d2e86b1c05f7",
+		"the shortest with digits": "a.b_c~d-e+f/ghi1",
+		"the shortest without":     "ABCDEFGHIJKLMNOPQRSTUVWXYZ",
+	} {
+		_, err := openStrictly(t, token+"\n")
+
+		assert.NoError(t, err, source)
+	}
+}
+
+func TestSlipFailsTheStartAndGrantsNothingAtAReload(t *testing.T) {
+	const notAToken = "line 2: the first word is not a token"
+	const commentedOut = "line 2: all permissions are commented out"
+	const wrapped = "line 3: write the token first"
+	for slip, want := range map[string]string{
+		"[apps]":                         notAToken,
+		"[team-1-applications]":          notAToken,
+		"------------------------------": notAToken,
+		"${DBDB_ADMIN_TOKEN_1}":          notAToken,
+		"changeme write:a/":              notAToken,
+		"abcdefghijklmn1":                notAToken,
+		"abcdefghijklmnopqrstuvwxy":      notAToken,
+		app + "=read":                    notAToken,
+		app + ",read:a/":                 notAToken,
+		app + "#read:a/":                 notAToken,
+		app + " #read:a/":                commentedOut,
+		app + "\t## Write:a/ read:b/":    commentedOut,
+		app + "\n  read:a/":              wrapped,
+		app + "\nread:3f2a":              wrapped,
+		app + "\nread:":                  wrapped,
+		app + "\nread:a write:b":         wrapped,
+		app + "\n\"write:*\"":            wrapped,
+	} {
+		text := root + "\n" + slip + "\n"
+		_, err := openStrictly(t, text)
+		require.ErrorContains(t, err, want, slip)
+		assert.NotContains(t, err.Error(), app, "the error must not reveal the token")
+
+		f, err := openStrictly(t, root+"\n"+app+" read:a/\n")
+		require.NoError(t, err)
+		testkit.WriteFile(t, f.path, text)
+		require.ErrorAs(t, f.Read(), new(*LineError), slip)
+		assert.True(t, f.Accepts(root), slip)
+		assert.Len(t, f.current.Load().permissions, 1, slip)
+	}
+}
+
+func TestOtherCommentsAreNoSlip(t *testing.T) {
+	for _, rest := range []string{" # operators", " read:a/ #write:a/", " # not read:a/", " # read: the wiki"} {
+		_, err := openStrictly(t, app+rest)
+
+		assert.NoError(t, err, rest)
+	}
+}
+
+// A client may talk to a node of an older release, which accepts any word.
+func TestClientMaySendAnyWord(t *testing.T) {
+	for _, token := range []string{"hunter2", "read:3f2a", "p@ss!"} {
+		f, err := openText(t, token+"\n")
+
+		require.NoError(t, err)
+		assert.Equal(t, token, f.First())
+	}
+}
