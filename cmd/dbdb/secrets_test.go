@@ -1,8 +1,11 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -88,6 +91,21 @@ func TestNodeDoesNotStartWithAHeadingInItsTokenFile(t *testing.T) {
 
 	assert.Equal(t, exitUsage, code)
 	assert.Contains(t, stderr, "line 2: the first word is not a token")
+}
+
+// A secret manager may hand over the cluster key once, through a named pipe.
+func TestKeyOnAPipeDoesNotStopTheReloadOfTokens(t *testing.T) {
+	pipe := filepath.Join(t.TempDir(), "cluster.key")
+	require.NoError(t, syscall.Mkfifo(pipe, 0o600))
+	go os.WriteFile(pipe, []byte(rpc.NewSecret()), 0o600)
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		tokenFile := writeKey(t)
+		n := m.newNode("node1").start("--bootstrap", "--cluster-key", pipe, "--token-file", tokenFile).awaitReady()
+
+		testkit.WriteFile(t, tokenFile, "# All tokens are revoked.\n")
+
+		n.awaitLog("all tokens of --token-file are revoked")
+	})
 }
 
 // A container that mounts a single file keeps seeing the old file after the host replaces it, so a revoked secret
