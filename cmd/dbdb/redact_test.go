@@ -83,3 +83,27 @@ func TestCredentialsInAddressAreNotPrinted(t *testing.T) {
 		}
 	}
 }
+
+func TestQueryOfAnAddressIsNotPrinted(t *testing.T) {
+	for _, message := range (flagUse{"get x", "http"}).usageErrors(t, "node1:8221/?token=hunter") {
+		assert.NotContains(t, message, "hunter")
+	}
+}
+
+// One secret in 64 from "dbdb key" begins with a dash, and so looks like a flag.
+func TestStrayArgumentIsNotPrinted(t *testing.T) {
+	for line, want := range map[string]string{
+		nodeLine + " hunter":             "unexpected argument at position 7",
+		nodeLine + " --bootstrap hunter": "unexpected argument at position 8",
+		"set password -- prefix hunter":  "unexpected argument at position 3",
+		"set password -hunter":           "unknown flag at position 2",
+		"get x -hunter_4f1C9a7E4f1c":     "unknown flag at position 2",
+		"--http node1:8221 hunter get x": "unknown command at position 3",
+	} {
+		code, _, stderr := runOnce(t, nil, strings.Fields(line)...)
+
+		assert.Equal(t, exitUsage, code, line)
+		assert.Contains(t, stderr, want, line)
+		assert.NotContains(t, stderr, "hunter", line)
+	}
+}

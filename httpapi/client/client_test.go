@@ -253,7 +253,7 @@ func TestClientNeedsOnlyTheStandardLibrary(t *testing.T) {
 
 	require.NoError(t, err, "%s", out)
 	// The client shares only its helpers with the server.
-	assert.Equal(t, "dbdb/internal/secretfile\ndbdb/httpapi/client\n", string(out))
+	assert.Equal(t, "dbdb/internal/secretfile\ndbdb/internal/usertext\ndbdb/httpapi/client\n", string(out))
 }
 
 func TestErrorForAnEndpointOmitsItsPassword(t *testing.T) {
@@ -267,4 +267,10 @@ func TestTokenInPlaceOfItsFileIsNotRepeated(t *testing.T) {
 	_, err := client.New(client.Config{TokenFile: "correct-horse-battery-staple"})
 
 	assert.EqualError(t, err, "invalid TokenFile: no such file or directory")
+}
+
+func TestQueryOfAnEndpointIsNotRepeated(t *testing.T) {
+	_, err := client.New(client.Config{Endpoints: []string{"http://localhost:8221/?token=hunter"}})
+
+	assert.ErrorContains(t, err, `invalid endpoint "http://localhost:8221/?…"`)
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 )
 
 // HelpHint points to the full help. It follows an error that a usage line would not explain.
@@ -23,16 +22,6 @@ func (e *Error) Unwrap() error { return e.err }
 // Misuse returns a usage error, which has exit code 2. Report prints the hint after the message.
 func Misuse(hint, format string, args ...any) error {
 	return &Error{err: fmt.Errorf(format, args...), Code: 2, hint: hint}
-}
-
-// Excerpt returns the start of an argument's first line, for an error message. A misplaced argument may be a secret.
-func Excerpt(arg string) string {
-	firstLine, _, _ := strings.Cut(arg, "\n")
-	start := fmt.Sprintf("%.32s", firstLine)
-	if start != arg {
-		return start + "…"
-	}
-	return arg
 }
 
 // Exit returns an error with an exit code.

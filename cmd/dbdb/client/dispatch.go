@@ -68,7 +68,7 @@ func (c *client) find(args []string) (Command, []string, error) {
 	if _, _, err := cli.Parse(append(c.sharedFlags(), c.program.Node...), flags, cli.NoWords); err != nil {
 		return Command{}, nil, cli.Misuse(cli.HelpHint, "%v", err)
 	}
-	return Command{}, nil, cli.Misuse(cli.HelpHint, "unknown command %q: the commands are %s", cli.Excerpt(args[0]), strings.Join(names, ", "))
+	return Command{}, nil, cli.Misuse(cli.HelpHint, "unknown command at position %d: the commands are %s", len(flags)+1, strings.Join(names, ", "))
 }
 
 func hasPrefix(words, prefix []string) bool {
@@ -111,11 +111,12 @@ func (c *client) start(ctx context.Context, cmd Command, args []string, env cli.
 	return cmd.run(ctx)
 }
 
-// checkWords rejects surplus arguments, and required arguments that are missing or empty.
+// checkWords rejects surplus arguments, and required arguments that are missing or empty. Its error does not
+// repeat a surplus argument, which may be a secret.
 func (cmd Command) checkWords(words []string) error {
 	kinds := strings.Fields(cmd.words)
 	if len(words) > len(kinds) && !cmd.variadic {
-		return fmt.Errorf("unexpected argument %q", cli.Excerpt(words[len(kinds)]))
+		return fmt.Errorf("unexpected argument at position %d after the command, not counting flags", len(kinds)+1)
 	}
 	for k, kind := range kinds {
 		switch {

@@ -245,3 +245,15 @@ func TestLockWorksBehindAProxyThatRefusesEscapedSlashes(t *testing.T) {
 	})
 	n.ok("lock", "--ttl", "30s", "jobs/nightly", "sh", "-c", "until [ -e renewed ]; do sleep 0.1; done")
 }
+
+func TestWaitingLockDoesNotPrintOrdinaryData(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		n.ok("set", "db/password", "hunter2")
+
+		stderr := n.exits(exitHeld, "lock", "--wait", "1s", "db/password", "true")
+
+		assert.Contains(t, stderr, "waiting until you delete the key")
+		assert.NotContains(t, stderr, "hunter2")
+	})
+}

@@ -6,7 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
+
+	"dbdb/internal/usertext"
 )
 
 // Error rejects a value that must not be printed.
@@ -17,15 +18,14 @@ type Error struct {
 
 func (e *Error) Error() string { return e.problem }
 
-// Address wraps the Set function of a flag that takes hosts or addresses, so that it rejects credentials.
+// Address wraps the Set function of a flag that takes hosts or addresses, so that it rejects credentials and queries.
 func Address(set func(string) error) func(string) error {
 	return func(value string) error {
-		// A password may contain commas, slashes or an @, so only the text after the last @ is safe to show.
-		at := strings.LastIndexByte(value, '@')
-		if at < 0 {
+		shown := usertext.RedactAddress(value)
+		if shown == value {
 			return set(value)
 		}
-		return &Error{Shown: "…" + value[at:], problem: "an address cannot have a user or a password: remove them, and use --token-file to authenticate"}
+		return &Error{Shown: shown, problem: "an address cannot have a user, a password or a query: remove them, and use --token-file to authenticate"}
 	}
 }
 
