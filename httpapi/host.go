@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"dbdb/internal/usertext"
 	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
 	"dbdb/raft"
@@ -51,7 +52,8 @@ func (s *Server) checkHost(r *http.Request) error {
 	if !isPublicName(host) || s.isOwnHost(host) {
 		return nil
 	}
-	return api.ForeignHost.Because("%q is not an allowed hostname: use localhost, an IP address, or start all nodes with --page-host %s", cluster.Shorten(host), cluster.Shorten(host))
+	return api.ForeignHost.Because("%q is not an allowed hostname: use localhost, an IP address, or start all nodes with --page-host %s",
+		cluster.Shorten(host), usertext.ShellQuote(cluster.Shorten(host)))
 }
 
 // isPublicName reports whether a website could own a hostname. It cannot own an IP address, a name under
@@ -69,7 +71,8 @@ func proxyHint(origin string) string {
 	if !ok {
 		return ""
 	}
-	return fmt.Sprintf(". If this cluster's web UI is at %s, start all nodes with --page-host %s", cluster.Shorten(origin), cluster.Shorten(host))
+	return fmt.Sprintf(". If this cluster's web UI is at %s, start all nodes with --page-host %s",
+		cluster.Shorten(origin), usertext.ShellQuote(cluster.Shorten(host)))
 }
 
 // isBrowser reports whether a browser may have sent a request. The Origin and Sec-Fetch-Site headers

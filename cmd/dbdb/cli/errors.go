@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"dbdb/internal/usertext"
 )
 
 // HelpHint points to the full help. It follows an error that a usage line would not explain.
@@ -36,6 +38,12 @@ func Ended(code int) error {
 		return nil
 	}
 	return &Error{Code: code}
+}
+
+// Say prints a message as one line. It escapes control characters, because a message may repeat a key, a value
+// or a file name that someone else has chosen.
+func Say(stderr io.Writer, format string, args ...any) {
+	fmt.Fprintln(stderr, "dbdb:", usertext.Escape(fmt.Sprintf(format, args...)))
 }
 
 // Report prints why a command line failed, and returns the exit code: 1 if the error has no code of its

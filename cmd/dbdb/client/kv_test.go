@@ -264,6 +264,20 @@ z                     6      (binary, 1…
 	})
 }
 
+func TestKeysAreEscapedOnlyOnATerminal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const key = "x\x1b[2J\u009b"
+		n := nodeWith(t, key)
+		shown := func(args ...string) string {
+			return onTerminal(t, "", func(terminal *os.File) { n.exec(t.Context(), terminal, terminal, terminal, args...) })
+		}
+
+		assert.Equal(t, `x\x1b[2J\u009b`+"\n", shown("list", "--keys"))
+		assert.Contains(t, shown("list", "-o", "json"), `"x\u001b[2J\u009b"`)
+		assert.Equal(t, key+"\n", n.ok("list", "--keys"))
+	})
+}
+
 func TestInputEndsWhenTheCommandIsInterrupted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		typed, keyboard := io.Pipe() // Nothing is ever typed.

@@ -257,3 +257,16 @@ func TestWaitingLockDoesNotPrintOrdinaryData(t *testing.T) {
 		assert.NotContains(t, stderr, "hunter2")
 	})
 }
+
+func TestHoldersValueCannotForgeAMessage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		n.ok("set", "--ttl", "1h", "job", "\x1b[2J\nforged")
+
+		stderr := n.exits(exitHeld, "lock", "--wait", "1s", "job", "true")
+
+		assert.Equal(t, `dbdb: waiting for \x1b[2J\nforged, which holds the lock "job"
+dbdb: \x1b[2J\nforged holds the lock "job"
+`, stderr)
+	})
+}

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"bufio"
 	"fmt"
 	"time"
 	"unicode/utf8"
@@ -39,7 +38,7 @@ func markerLine(index uint64, since string) []byte {
 // printer prints a table or JSON lines, depending on which of its fields is set. Only flush reports write errors.
 type printer struct {
 	table *table
-	lines *bufio.Writer
+	lines *lineWriter
 }
 
 func (c *client) printer() printer {
@@ -47,7 +46,7 @@ func (c *client) printer() printer {
 	if wantsText {
 		return printer{table: newTable(c.Out)}
 	}
-	return printer{lines: bufio.NewWriter(c.Out)}
+	return printer{lines: newLineWriter(c.Out)}
 }
 
 func (p printer) event(e dbdb.Event) {

@@ -61,7 +61,7 @@ func (s *setter) run(ctx context.Context) error {
 func (s *setter) readValue(ctx context.Context) (string, error) {
 	if len(s.words) > 1 {
 		if s.words[1] == "-" && isPipeOrFile(s.In) {
-			fmt.Fprintln(s.Err, `dbdb: the value is a literal "-"; to store standard input, omit the value`)
+			cli.Say(s.Err, `the value is a literal "-"; to store standard input, omit the value`)
 		}
 		return s.words[1], nil
 	}

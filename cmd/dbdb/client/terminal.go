@@ -15,6 +15,7 @@ import (
 
 	"dbdb/cmd/dbdb/cli"
 	dbdb "dbdb/httpapi/client"
+	"dbdb/internal/usertext"
 	"dbdb/kvstore/cluster"
 
 	"golang.org/x/sys/unix"
@@ -149,6 +150,29 @@ func printable(s string, width int) string {
 	}
 	return s
 }
+
+// lineWriter buffers lines of keys or JSON. On a terminal it escapes control characters, and into a pipe or a
+// file it writes the exact bytes.
+type lineWriter struct {
+	buffer  *bufio.Writer
+	escapes bool
+}
+
+func newLineWriter(out io.Writer) *lineWriter {
+	return &lineWriter{buffer: bufio.NewWriterSize(out, 64<<10), escapes: isTerminal(out)}
+}
+
+// Write takes one line, which ends with its newline. Flush repeats any error of Write.
+func (w *lineWriter) Write(line []byte) (int, error) {
+	if !w.escapes {
+		return w.buffer.Write(line)
+	}
+	text := strings.TrimSuffix(string(line), "\n")
+	_, err := fmt.Fprintln(w.buffer, usertext.Escape(text))
+	return len(line), err
+}
+
+func (w *lineWriter) Flush() error { return w.buffer.Flush() }
 
 // shorten cuts a line to width characters, of which the last is an ellipsis. A width of 0 means no limit.
 func shorten(line string, width int) string {

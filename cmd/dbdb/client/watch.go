@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"dbdb/cmd/dbdb/cli"
 	dbdb "dbdb/httpapi/client"
@@ -70,9 +69,9 @@ func (w *watcher) printChanges(ctx context.Context) error {
 		case err != nil && !begun, isDenied(err): // Waiting would not help.
 			return w.explain(err)
 		case errors.Is(err, dbdb.ErrRejected) && !warned: // The operator may still put a valid token into the file.
-			fmt.Fprintf(w.Err, "dbdb: %v; the watch resumes when a node accepts it\n", w.explain(err))
+			cli.Say(w.Err, "%v; the watch resumes when a node accepts it", w.explain(err))
 		case err != nil && !warned:
-			fmt.Fprintf(w.Err, "dbdb: %v; the watch resumes when a node responds\n", w.explain(err))
+			cli.Say(w.Err, "%v; the watch resumes when a node responds", w.explain(err))
 		case b.Reset || len(b.Events) > 0: // Other batches are keep-alives.
 			b.Reset = b.Reset && begun // Before the first batch, the reader has nothing to discard.
 			p.batch(b)

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"dbdb/internal/usertext"
 	"dbdb/kvstore/cluster"
 	"dbdb/raft"
 )
@@ -14,7 +15,8 @@ import (
 // logStart logs the node's addresses and suggests the next command.
 func (s *server) logStart() {
 	warnUnauthenticated(s.cfg, s.log)
-	next := os.Args[0] + " status --http " + s.ownAddress() + s.cfg.ClientFlags
+	program := usertext.ShellQuote(os.Args[0])
+	next := program + " status --http " + usertext.ShellQuote(s.ownAddress()) + s.cfg.ClientFlags
 	data, _ := os.ReadDir(s.cfg.DataDir)
 	// On the first start of a single node, suggest the command that adds a second node.
 	if s.cfg.Bootstrap && len(s.cfg.Peers) == 0 && len(data) == 0 {
@@ -23,8 +25,8 @@ func (s *server) logStart() {
 		if s.cfg.RaftPort+1 == s.cfg.HTTPPort || s.cfg.HTTPPort+1 == s.cfg.RaftPort {
 			step = 2 // The two ports are adjacent, so a step of 1 would suggest a port that this node uses.
 		}
-		next = fmt.Sprintf("%s --node-id %s --raft-port %d --http-port %d --join %s%s", os.Args[0], nextName(s.cfg.NodeID),
-			s.cfg.RaftPort+step, s.cfg.HTTPPort+step, hostPort(host, s.cfg.HTTPPort), s.cfg.NodeFlags)
+		next = fmt.Sprintf("%s --node-id %s --raft-port %d --http-port %d --join %s%s", program, nextName(s.cfg.NodeID),
+			s.cfg.RaftPort+step, s.cfg.HTTPPort+step, usertext.ShellQuote(hostPort(host, s.cfg.HTTPPort)), s.cfg.NodeFlags)
 		if !cluster.IsLoopback(s.cfg.Bind) {
 			next += " --bind 0.0.0.0"
 		}
