@@ -10,6 +10,8 @@ x-node: &node
 
 # A variable without a value comes from your shell, if it is set there.
 x-environment: &environment
+  # The nodes run without secrets, so keep their ports on 127.0.0.1.
+  DBDB_INSECURE: "true"
   DBDB_STOP_DELAY: 3s
   DBDB_SNAPSHOT_AFTER:
   DBDB_ELECTION_TIMEOUT:

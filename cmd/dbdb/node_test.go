@@ -95,7 +95,8 @@ func (n *testNode) start(args ...string) *testNode {
 	code := make(chan int, 1)
 	n.log, n.stop, n.code = log, cancel, code
 	var running sync.WaitGroup
-	running.Go(func() { code <- n.machine.run(ctx, args, nil, cli.Streams{Out: io.Discard, Err: log}) })
+	env := []string{"DBDB_INSECURE=true"} // Many tests bind to other addresses than loopback.
+	running.Go(func() { code <- n.machine.run(ctx, args, env, cli.Streams{Out: io.Discard, Err: log}) })
 	n.t.Cleanup(func() {
 		running.Wait() // The node must exit before its directory is removed.
 		if n.t.Failed() {

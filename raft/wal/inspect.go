@@ -57,6 +57,12 @@ func LoadSnapshot(dir string, meta raft.Snapshot, load func(state io.Reader) err
 	return snapshots.Load(meta, load)
 }
 
+// Exists reports whether Open has created a node's data in dir. It reads none of that data.
+func Exists(dir string) bool {
+	_, err := os.Stat(path.Join(dir, identityName))
+	return err == nil
+}
+
 // readOnlyOS opens files without asking for the permission to write.
 type readOnlyOS struct{ OS }
 

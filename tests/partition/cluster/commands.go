@@ -39,7 +39,10 @@ func NodeCommand(node int, program string, flags ...string) *exec.Cmd {
 		"--http-port", strconv.Itoa(httpPort),
 	}
 	args = append(args, flags...)
-	return exec.Command("ip", args...)
+	cmd := exec.Command("ip", args...)
+	// Only the test can reach the namespace. Unlike a flag, a variable does not bother the judge's other programs.
+	cmd.Env = append(cmd.Environ(), "DBDB_INSECURE=true")
+	return cmd
 }
 
 // All nodes listen on the same ports, because each has an IP address of its own.

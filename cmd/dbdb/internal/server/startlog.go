@@ -2,7 +2,6 @@ package server
 
 import (
 	"fmt"
-	"log/slog"
 	"os"
 	"strconv"
 	"strings"
@@ -14,7 +13,6 @@ import (
 
 // logStart logs the node's addresses and suggests the next command.
 func (s *server) logStart() {
-	warnUnauthenticated(s.cfg, s.log)
 	program := usertext.ShellQuote(os.Args[0])
 	next := program + " status --http " + usertext.ShellQuote(s.ownAddress()) + s.cfg.ClientFlags
 	data, _ := os.ReadDir(s.cfg.DataDir)
@@ -30,6 +28,9 @@ func (s *server) logStart() {
 		if !cluster.IsLoopback(s.cfg.Bind) {
 			next += " --bind 0.0.0.0"
 		}
+		if len(s.cfg.MissingSecrets()) > 0 {
+			next += " --insecure"
+		}
 	}
 	s.log.Info(s.cfg.NodeID+" starts", "start", true, "http", hostPort(s.cfg.Bind, s.cfg.HTTPPort), "raft", hostPort(s.cfg.Bind, s.cfg.RaftPort),
 		"data", s.cfg.DataDir, "next", next)
@@ -40,21 +41,6 @@ func nextName(name string) string {
 	base := strings.TrimRight(name, "0123456789")
 	number, _ := strconv.Atoi(name[len(base):])
 	return fmt.Sprintf("%s%d", base, max(number+1, 2))
-}
-
-// warnUnauthenticated warns about each port that other hosts can use without credentials.
-func warnUnauthenticated(cfg Config, log *slog.Logger) {
-	if cluster.IsLoopback(cfg.Bind) {
-		return
-	}
-	if cfg.ClusterKey == nil {
-		log.Warn("anyone who reaches the Raft port can destroy the cluster, and tokens do not protect that port: " +
-			`run "dbdb key > cluster.key", copy the file to all nodes, and start them with --cluster-key cluster.key`)
-	}
-	if cfg.Client.Tokens == nil {
-		log.Warn("anyone who reaches the HTTP port can read and delete all keys, and remove members: " +
-			`run "dbdb key > tokens", copy the file to all nodes, and start them with --token-file tokens`)
-	}
 }
 
 // logRestart logs the stored membership, and the flags that it overrides.

@@ -5,32 +5,17 @@ import (
 	"strings"
 	"testing"
 
-	"dbdb/cmd/dbdb/internal/tokens"
-	"dbdb/cmd/dbdb/internal/transport"
-	"dbdb/rpc"
-
 	"github.com/stretchr/testify/assert"
 )
 
-func TestUnauthenticatedPortsAreWarnedAbout(t *testing.T) {
-	withTokens := transport.Client{Tokens: new(tokens.File)}
-	for _, c := range []struct {
-		cfg                      Config
-		warnsOfRaft, warnsOfHTTP bool
-	}{
-		{cfg: Config{Bind: "localhost"}},
-		{cfg: Config{Bind: "0.0.0.0"}, warnsOfRaft: true, warnsOfHTTP: true},
-		{cfg: Config{Bind: "0.0.0.0", Client: withTokens}, warnsOfRaft: true},
-		{cfg: Config{Bind: "::", ClusterKey: new(rpc.Key)}, warnsOfHTTP: true},
-		{cfg: Config{Bind: "::", ClusterKey: new(rpc.Key), Client: withTokens}},
-	} {
-		var log strings.Builder
+func TestInsecureNodeSuggestsAnInsecurePeer(t *testing.T) {
+	var log strings.Builder
+	cfg := Config{NodeID: "n1", Bind: "192.0.2.1", HTTPPort: 8221, RaftPort: 2221, Bootstrap: true, DataDir: t.TempDir()}
+	s := &server{cfg: cfg, log: slog.New(slog.NewTextHandler(&log, nil))}
 
-		warnUnauthenticated(c.cfg, slog.New(slog.NewTextHandler(&log, nil)))
+	s.logStart()
 
-		assert.Equal(t, c.warnsOfRaft, strings.Contains(log.String(), "tokens do not protect that port"), log.String())
-		assert.Equal(t, c.warnsOfHTTP, strings.Contains(log.String(), "reaches the HTTP port"), log.String())
-	}
+	assert.Contains(t, log.String(), "--bind 0.0.0.0 --insecure")
 }
 
 // The first node logs a command that starts a second node. It adds 1 to its own ports, or 2 if they are adjacent.

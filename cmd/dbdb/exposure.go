@@ -1,0 +1,39 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+
+	"dbdb/cmd/dbdb/cli"
+	"dbdb/raft/wal"
+)
+
+// This file keeps a node from serving strangers by mistake. Whoever reaches the HTTP port without a token can delete
+// all keys, and whoever reaches the Raft port without the cluster key can destroy the cluster.
+//
+// The package's preinstall script repeats the rule, because it runs before the new binary is unpacked.
+
+const adviceForANewNode = `Either generate the secrets with "dbdb key > cluster.key" and "dbdb key > tokens", copy both files to all nodes,
+and start each with --cluster-key cluster.key --token-file tokens (DBDB_CLUSTER_KEY, DBDB_TOKEN_FILE).
+Or, if everyone who reaches the node may read and destroy its data, add --insecure (DBDB_INSECURE=true).`
+
+// adviceForAMember names the variable and not the flag, because 1.13.0 rejects the flag after a rollback.
+const adviceForAMember = `This node has data. If its cluster runs without these secrets, set DBDB_INSECURE=true to start it as before.
+Afterwards, secure all nodes together, because a cluster key on only one node splits the cluster:
+see "Secure a running cluster" in the manual's security.md. If the other nodes have the secrets, give it the same files.`
+
+// checkExposure fails if other hosts could use the node without credentials, unless the operator allows that.
+func (o *options) checkExposure() error {
+	missing := o.MissingSecrets()
+	if len(missing) == 0 || o.insecure {
+		return nil
+	}
+	problem := fmt.Sprintf("other hosts can reach --bind %s, so the node needs %s", o.Bind, strings.Join(missing, " and "))
+	if len(o.unknownEnv) > 0 { // One of them may be a misspelled variable for a secret.
+		problem += "; it ignores the unknown " + strings.Join(o.unknownEnv, ", ")
+	}
+	if wal.Exists(o.DataDir) {
+		return cli.Misuse(adviceForAMember, "%s", problem)
+	}
+	return cli.Misuse(adviceForANewNode, "%s", problem)
+}
