@@ -4,7 +4,10 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN make build && mkdir /data
+# The files that .dockerignore leaves out must not mark the version as dirty. An archive of the source has no .git.
+RUN git ls-files -z --deleted | git update-index -z --assume-unchanged --stdin || true
+# The tools of "make learn" are left out too, so make must not call them.
+RUN make build IN_COURSE= && mkdir /data
 
 FROM scratch
 COPY --from=build /src/bin/dbdb /dbdb
