@@ -30,6 +30,8 @@ type Camera struct {
 	steps   []Step   // the steps that the player has executed, without their narration
 	writes  []string // the distinct writes so far, such as x=1, whose count gives the next write its value
 
+	filmBytes int // the size of steps as JSON
+
 	events []Event // the events of the command that is running
 }
 
@@ -54,7 +56,10 @@ func (c *Camera) Serve(r Request) *Film {
 	if !c.isExtendedBy(scenes) {
 		c.reset()
 	}
-	c.catchUp(scenes)
+	if err := c.catchUp(scenes); err != nil {
+		c.reset()
+		return &Film{Steps: []Step{}, Refusal: err.Error()}
+	}
 
 	// The narration is added anew, because a script's comments may change while its commands stay the same.
 	f := &Film{Steps: []Step{}}
@@ -86,6 +91,7 @@ func (c *Camera) Close() { c.player.end(WithoutRecovery) }
 func (c *Camera) reset() {
 	c.Close()
 	c.steps = nil
+	c.filmBytes = 0
 	c.writes = nil
 	c.player = Player{Watch: c.watch, PromisesOnly: c.PromisesOnly}
 }
@@ -105,26 +111,34 @@ func (c *Camera) isExtendedBy(scenes []scene) bool {
 	return true
 }
 
-// catchUp executes the part of a script that has not run yet, and records it in c.steps.
-func (c *Camera) catchUp(scenes []scene) {
-	const noTicksDone = 0
+// catchUp executes the part of a script that has not run yet, and records it in c.steps. It fails if the script
+// exceeds a limit.
+func (c *Camera) catchUp(scenes []scene) error {
+	if err := checkTicks(scenes); err != nil {
+		return err
+	}
 	for k, scene := range scenes {
-		if k < len(c.steps) {
-			recorded := c.steps[k].Command
-			if recorded != scene.command { // Only a prolonged "run" command can differ from its recorded step.
-				c.steps[k] = c.play(scene.command, ticksOf(recorded))
-			}
-			continue
-		}
 		hasStarted := k > 0 // Before the first command, there is no cluster yet.
-		if hasStarted && c.isOver() {
-			return
-		}
-		if hasStarted && k == c.uncheckedFrom {
+		ticksDone := 0
+		switch {
+		case k < len(c.steps) && c.steps[k].Command == scene.command:
+			continue
+		case k < len(c.steps): // Only a prolonged "run" command can differ from its recorded step.
+			ticksDone = ticksOf(c.steps[k].Command)
+		case hasStarted && c.isOver():
+			return nil
+		case hasStarted && k == c.uncheckedFrom:
 			c.player.Stage.StopChecks()
 		}
-		c.steps = append(c.steps, c.play(scene.command, noTicksDone))
+		step, err := c.play(scene.command, ticksDone)
+		if err != nil {
+			return err
+		}
+		if err := c.record(k, step); err != nil {
+			return err
+		}
 	}
+	return nil
 }
 
 // isOver reports whether the script must stop, because its first command created no cluster or a
@@ -133,7 +147,7 @@ func (c *Camera) isOver() bool { return c.player.Stage == nil || c.player.failed
 
 // play executes a command and returns its Step. If the command is a prolonged "run", ticksDone of its
 // ticks have already passed.
-func (c *Camera) play(command string, ticksDone int) Step {
+func (c *Camera) play(command string, ticksDone int) (Step, error) {
 	c.events = []Event{}
 	output := ""
 	var waves []Step
@@ -145,6 +159,9 @@ func (c *Camera) play(command string, ticksDone int) Step {
 		output, waves = c.settleInWaves(command)
 	default:
 		output = c.player.Do(command)
+	}
+	if err := c.checkInFlight(); err != nil {
+		return Step{}, err
 	}
 	switch commandName(command) {
 	case "set":
@@ -164,7 +181,7 @@ func (c *Camera) play(command string, ticksDone int) Step {
 		hasCuts := len(step.Cuts) > 0
 		step.Moves = moves(c.player.Stage, nextValue, hasCuts)
 	}
-	return step
+	return step, nil
 }
 
 // stepNow returns a Step with the given events, and with the present state of the cluster.
@@ -222,6 +239,9 @@ func ticksOf(command string) int {
 func (c *Camera) passTicks(ticks int) {
 	isDecision := func(e Event) bool { return e.ID == 0 } // Only the events of messages have an ID.
 	for range ticks {
+		if c.checkInFlight() != nil {
+			return // The caller reports the error.
+		}
 		before := len(c.events)
 		c.player.Stage.Run(1)
 		if !slices.ContainsFunc(c.events[before:], isDecision) {

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"io"
 	"os"
 	"regexp"
 	"slices"
@@ -50,6 +51,12 @@ func (l Line) voters() []string { return strings.Fields(strings.ReplaceAll(l.Vot
 
 func (l Line) isStart() bool { return l.Start || l.Text == l.Node+" starts" }
 
+// isReplayable reports whether the line is a start, or a decision that a script can reproduce.
+func (l Line) isReplayable() bool {
+	isDecision := causes[l.rule()] != nil && l.Last != ""
+	return l.isStart() || isDecision
+}
+
 // isHint reports whether the line shows the node finding that its leader's process has ended.
 func (l Line) isHint() bool { return l.rule() == raft.RuleLeaderDown }
 
@@ -75,8 +82,16 @@ func compareLogs(a, b logEnd) int {
 	return cmp.Or(cmp.Compare(a.term, b.term), cmp.Compare(a.index, b.index))
 }
 
-// maxNodes is the largest cluster that package play supports.
-const maxNodes = 20
+const (
+	maxNodes     = 20 // the largest cluster that package play supports
+	maxFileBytes = 128 << 20
+	// The search for a script takes time that grows with the square of an election's lines. A usual election
+	// has about five lines for each node.
+	maxLinesOfAnElection = 1_000
+	maxLinesOfAFile      = 10_000 // about elections and starts
+
+	cutAdvice = "keep only the part of the logs that interests you"
+)
 
 // Read returns the elections in the given files, the newest first. Each file is either the output of
 // dbdb status -o json, or a log of one or more nodes.
@@ -104,6 +119,11 @@ func Read(files []string) ([]Election, error) {
 		}
 		return nil, fmt.Errorf("%s: there is no election to play: %s", strings.Join(files, ", "), why)
 	}
+	for _, e := range all {
+		if count := len(slices.Concat(e.lines...)); count > maxLinesOfAnElection {
+			return nil, fmt.Errorf("the election of term %d has %d lines, and the limit is %d: %s", e.Term, count, maxLinesOfAnElection, cutAdvice)
+		}
+	}
 	return all, nil
 }
 
@@ -115,13 +135,13 @@ type report struct {
 
 // readFile reads a status report. It treats any other file as a log, and returns its lines as Events.
 func readFile(file string) (report, error) {
-	text, err := os.ReadFile(file)
+	text, err := readLimited(file)
 	if err != nil {
 		return report{}, err
 	}
 	// Only the byte order mark identifies UTF-16. Zero bytes do not, because a power cut can leave them in a log.
 	if bytes.HasPrefix(text, []byte("\xff\xfe")) {
-		return report{}, fmt.Errorf("%s is UTF-16, as PowerShell writes it: save it as UTF-8", file)
+		return report{}, fmt.Errorf("%s is not plain text: save it as UTF-8", file)
 	}
 	text = bytes.TrimPrefix(text, []byte("\ufeff")) // Notepad may write a UTF-8 byte order mark.
 	var r report
@@ -129,7 +149,23 @@ func readFile(file string) (report, error) {
 	if err != nil || r.Events == nil {
 		r.Events = readLog(string(text))
 	}
+	if len(r.Events) > maxLinesOfAFile {
+		return report{}, fmt.Errorf("%s has more than %d lines about elections: %s", file, maxLinesOfAFile, cutAdvice)
+	}
 	return r, nil
+}
+
+func readLimited(file string) ([]byte, error) {
+	f, err := os.Open(file)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	text, err := io.ReadAll(io.LimitReader(f, maxFileBytes+1))
+	if len(text) > maxFileBytes {
+		return nil, fmt.Errorf("%s is larger than the limit of %d MiB: %s", file, maxFileBytes>>20, cutAdvice)
+	}
+	return text, err
 }
 
 // linesByNode maps the name of each known node to its lines. A node may have no lines.
@@ -148,8 +184,7 @@ func (m linesByNode) addReport(r report) {
 		}
 		// An older node drops the field Start when it relays a line. Restoring it makes all copies equal.
 		l.Start = l.isStart()
-		isDecision := causes[l.rule()] != nil && l.Last != ""
-		if l.Start || isDecision {
+		if l.isReplayable() {
 			m.add(l.Node, l)
 		}
 	}
@@ -158,9 +193,12 @@ func (m linesByNode) addReport(r report) {
 // field matches one key=value pair in slog's text format.
 var field = regexp.MustCompile(`(\w+)=("(?:[^"\\]|\\.)*"|\S*)`)
 
-// readLog converts every line of a log to a Line, whether or not it concerns an election.
+// readLog returns the lines of a log that concern elections. It stops once there are more than maxLinesOfAFile.
 func readLog(text string) (lines []Line) {
 	for line := range strings.Lines(text) {
+		if !strings.Contains(line, "rule") && !strings.Contains(line, "start") {
+			continue // Parsing every line of a long log would be slow.
+		}
 		fields := parseFields(line)
 		get := func(name string) string {
 			if fields[name] == nil {
@@ -170,10 +208,16 @@ func readLog(text string) (lines []Line) {
 		}
 		at, _ := time.Parse(time.RFC3339Nano, get("time"))
 		term, _ := strconv.ParseUint(get("term"), 10, 64)
-		lines = append(lines, Line{
+		l := Line{
 			At: at.UnixMicro(), Node: get("node"), Text: get("msg"), Rule: get("rule"), Term: raft.Term(term),
 			Peer: get("peer"), Last: get("last"), Voters: get("voters"), Start: get("start") == "true",
-		})
+		}
+		if l.isReplayable() || l.Voters != "" {
+			lines = append(lines, l)
+		}
+		if len(lines) > maxLinesOfAFile {
+			break
+		}
 	}
 	return lines
 }
