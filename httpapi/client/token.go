@@ -43,7 +43,7 @@ func readToken(path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	for line := range strings.Lines(strings.NewReplacer("\ufeff", "", "\r", "\n").Replace(string(text))) {
+	for line := range strings.Lines(text) {
 		switch words := strings.Fields(line); {
 		case len(words) == 0 || words[0][0] == '#':
 		case strings.ContainsFunc(words[0], unicode.IsControl): // The token would corrupt a request's header.

@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"strings"
 )
 
 // MaxBytes limits a file, which a node reads every second. A system's whole bundle of CA certificates has
@@ -42,13 +43,16 @@ func readAtMost(path string, limit int64) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(file, limit))
 }
 
-// ReadText is like Read, but also calls CheckText.
-func ReadText(path string) ([]byte, error) {
-	text, err := Read(path)
+// normalize also removes the byte order marks that concatenated files have in the middle.
+var normalize = strings.NewReplacer("\r\n", "\n", "\r", "\n", ByteOrderMark, "")
+
+// ReadText is like Read, but also calls CheckText, and turns every kind of line break into \n.
+func ReadText(path string) (string, error) {
+	content, err := Read(path)
 	if err != nil {
-		return nil, err
+		return "", err
 	}
-	return text, CheckText(text)
+	return normalize.Replace(string(content)), CheckText(content)
 }
 
 // CheckText rejects content with a NUL byte, which binary formats and UTF-16 have. utf8.Valid would accept UTF-16

@@ -50,3 +50,10 @@ func TestCommentInLatin1IsText(t *testing.T) {
 
 	assert.NoError(t, err)
 }
+
+func TestTextReadsAlikeFromEveryEditor(t *testing.T) {
+	text, err := ReadText(testkit.TempFile(t, "tokens", "\ufeffa\r\n\ufeffb\rc\n"))
+
+	require.NoError(t, err)
+	assert.Equal(t, "a\nb\nc\n", text)
+}

@@ -39,12 +39,9 @@ type grant struct{ token, scope string }
 
 func (l line) grant() grant { return grant{l.token, l.permissions.Scope()} }
 
-// normalize also removes the byte order marks that concatenated files have in the middle.
-var normalize = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\ufeff", "")
-
 // parse returns the lines that are not blank or comments.
 func parse(text string) (lines []line) {
-	for k, text := range strings.Split(normalize.Replace(text), "\n") {
+	for k, text := range strings.Split(text, "\n") {
 		words := strings.Fields(text)
 		comment := ""
 		if at := slices.IndexFunc(words, func(w string) bool { return w[0] == '#' }); at >= 0 {

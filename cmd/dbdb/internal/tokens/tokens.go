@@ -2,13 +2,13 @@
 package tokens
 
 import (
-	"bytes"
 	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"dbdb/internal/secretfile"
@@ -89,14 +89,14 @@ func (f *File) Read() error {
 	if err != nil {
 		return err
 	}
-	lines := parse(string(text))
+	lines := parse(text)
 	if len(lines) > 0 {
-		return f.load(lines, bytes.HasSuffix(text, []byte("\n")))
+		return f.load(lines, strings.HasSuffix(text, "\n"))
 	}
 
 	// A file that is half written may be empty, or may end after its heading. So only comments revoke the
 	// tokens, and only if they are still alone at the next reload.
-	hasOnlyComments := bytes.Contains(text, []byte("#"))
+	hasOnlyComments := strings.Contains(text, "#")
 	f.hadOnlyComments.Store(hasOnlyComments)
 	old := f.current.Load()
 	if old == nil || !hasOnlyComments || !hadOnlyComments {
