@@ -26,6 +26,16 @@ func Misuse(hint, format string, args ...any) error {
 	return &Error{err: fmt.Errorf(format, args...), Code: 2, hint: hint}
 }
 
+// WithHint returns an error like err, after which Report prints the hint. A message cannot have a second line of its
+// own, because Report escapes its line breaks.
+func WithHint(err error, hint string) error {
+	code := 1
+	if e, ok := errors.AsType[*Error](err); ok {
+		code = e.Code
+	}
+	return &Error{err: err, Code: code, hint: hint}
+}
+
 // Exit returns an error with an exit code.
 func Exit(code int, format string, args ...any) error {
 	return &Error{err: fmt.Errorf(format, args...), Code: code}
@@ -56,7 +66,7 @@ func Report(err error, stderr io.Writer) int {
 	if ok && e.err == nil {
 		return e.Code
 	}
-	fmt.Fprintf(stderr, "dbdb: %v\n", err)
+	Say(stderr, "%v", err)
 	if !ok {
 		return 1
 	}

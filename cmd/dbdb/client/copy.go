@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 
+	"dbdb/cmd/dbdb/cli"
 	"dbdb/cmd/dbdb/internal/backup"
 )
 
@@ -54,15 +55,15 @@ func (i *importer) checkCopy(marker *backup.Marker, clusterIndex uint64, outcome
 	if !isWholeOtherCluster || marker.Index() <= clusterIndex {
 		return nil
 	}
-	return fmt.Errorf("this is a whole backup of another cluster, and its index (%d) is ahead of this cluster's (%d), "+
-		"so indexes and fencing tokens may repeat. %s.\n"+
-		"To replace a lost cluster, use dbdb recover --from. To only copy the keys, add --copy", marker.Index(), clusterIndex, outcome)
+	err := fmt.Errorf("this is a whole backup of another cluster, and its index (%d) is ahead of this cluster's (%d), "+
+		"so indexes and fencing tokens may repeat. %s", marker.Index(), clusterIndex, outcome)
+	return cli.WithHint(err, "To replace a lost cluster, use dbdb recover --from. To only copy the keys, add --copy")
 }
 
 // warnIfAhead reports a backup that checkCopy accepts although it is ahead, such as the backup of one prefix.
 func (i *importer) warnIfAhead(marker *backup.Marker, clusterIndex uint64) {
 	if marker != nil && marker.Index() > clusterIndex && !i.isCopy {
-		fmt.Fprintf(i.Err, "dbdb: the backup's index (%d) is ahead of the cluster's (%d), so indexes and fencing tokens may repeat. "+
-			"To avoid that, import into a new cluster whose nodes are first started with --advance-index\n", marker.Index(), clusterIndex)
+		cli.Say(i.Err, "the backup's index (%d) is ahead of the cluster's (%d), so indexes and fencing tokens may repeat. "+
+			"To avoid that, import into a new cluster whose nodes are first started with --advance-index", marker.Index(), clusterIndex)
 	}
 }

@@ -31,7 +31,7 @@ func TestImportRefusesAFileOfAnotherClusterThatIsAhead(t *testing.T) {
 		for _, flag := range []string{"--copy=false", "--exact", "--skip-existing"} {
 			stderr := n.exits(exitFailure, "import", flag, path)
 
-			assert.Regexp(t, `Nothing was stored.\n.*dbdb recover --from.*--copy`, stderr)
+			assert.Regexp(t, `Nothing was stored\n.*dbdb recover --from.*--copy`, stderr)
 			assert.Empty(t, n.keys())
 		}
 	})
@@ -57,7 +57,7 @@ func TestImportOfAPipeThatIsAheadDeletesNothing(t *testing.T) {
 
 		stderr := n.pipeExits(exitFailure, backupAhead(t), "import", "--exact")
 
-		assert.Regexp(t, `were stored, but nothing was deleted.\n.*--copy`, stderr)
+		assert.Regexp(t, `were stored, but nothing was deleted\n.*--copy`, stderr)
 		assert.Equal(t, "a/1 a/2 other", n.keys())
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 
+	"dbdb/cmd/dbdb/cli"
 	"dbdb/cmd/dbdb/internal/backup"
 	dbdb "dbdb/httpapi/client"
 	"dbdb/kvstore"
@@ -15,7 +16,7 @@ import (
 // differ is one run of dbdb diff. It walks through the file's keys and the cluster's keys together, in key order.
 type differ struct {
 	*client
-	lines *bufio.Writer // the differences, for standard output
+	lines *lineWriter   // the differences, for standard output
 	notes *bufio.Writer // everything else, for standard error
 
 	saved    []kvstore.Entry // the keys of the file that are not compared yet
@@ -64,7 +65,7 @@ func (d *differ) run(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("nothing was compared: %w", err)
 	}
-	d.lines = bufio.NewWriterSize(d.unbuffered, 64<<10)
+	d.lines = newLineWriter(d.unbuffered)
 	d.notes = bufio.NewWriter(d.Err)
 	d.saved = file.Entries
 	damage := file.CheckIntact()
@@ -76,13 +77,13 @@ func (d *differ) run(ctx context.Context) error {
 		return fmt.Errorf("the comparison is incomplete: %w", err)
 	}
 	if d.ignored > 0 {
-		fmt.Fprintf(d.Err, "dbdb: keys with a TTL are not compared: ignored %d\n", d.ignored)
+		cli.Say(d.Err, "keys with a TTL are not compared: ignored %d", d.ignored)
 	}
 	if err := file.CheckComplete(); err != nil {
 		return fmt.Errorf("%w. Only the keys it contains were compared", err)
 	}
 	if damage != nil {
-		fmt.Fprintf(d.Err, "dbdb: keys that only the cluster has are not listed: %v\n", damage)
+		cli.Say(d.Err, "keys that only the cluster has are not listed: %v", damage)
 	}
 	return nil
 }
@@ -129,7 +130,7 @@ func (d *differ) advanceTo(current dbdb.Entry) {
 	case current.TTL != 0:
 		d.ignored++
 	default:
-		fmt.Fprintf(d.notes, "dbdb: only in the cluster: %s (index %d)\n", printable(current.Key, 0), current.Index)
+		cli.Say(d.notes, "only in the cluster: %s (index %d)", printable(current.Key, 0), current.Index)
 	}
 }
 

@@ -49,7 +49,7 @@ func (e *exporter) readDataDir() (*storedKeys, error) {
 		return nil, cli.Exit(1, "nothing was exported: %w", err)
 	}
 	for _, index := range skipped {
-		fmt.Fprintf(e.Err, "dbdb: this binary cannot decode the command at index %d, and skips it. To keep that write, export with the cluster's newest binary\n", index)
+		cli.Say(e.Err, "this binary cannot decode the command at index %d, and skips it. To keep that write, export with the cluster's newest binary", index)
 	}
 	return &storedKeys{store, found.Identity.Cluster}, nil
 }

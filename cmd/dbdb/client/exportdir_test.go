@@ -86,7 +86,7 @@ func TestExportRefusesADirectoryWithoutAUsableLog(t *testing.T) {
 		message string
 	}{
 		"missing": {exitFailure, "missing is not a data directory"},
-		".":       {exitFailure, "try 'dbdb export --data-dir empty'"},
+		".":       {exitFailure, "try dbdb export --data-dir empty"},
 		"empty":   {exitFailure, "empty has no log of any cluster"},
 		"corrupt": {exitCorrupt, "identity.json is corrupt"},
 	}

@@ -12,6 +12,7 @@ import (
 	"strconv"
 
 	"dbdb/cmd/dbdb/cli"
+	"dbdb/internal/usertext"
 	"dbdb/raft"
 	"dbdb/raft/wal"
 )
@@ -89,19 +90,23 @@ func (v *logViewer) run(ctx context.Context) error {
 		v.logs = append(v.logs, storedLog{dir, found})
 	}
 
-	out := bufio.NewWriter(v.Out)
-	begin := v.beginTable
 	if v.output == "json" {
-		begin = v.beginJSON
+		out := newLineWriter(v.Out)
+		return v.printEntries(ctx, v.beginJSON(out), out.Flush)
 	}
-	printIndex := begin(out)
+	out := bufio.NewWriter(v.Out) // The table quotes its cells itself.
+	return v.printEntries(ctx, v.beginTable(out), out.Flush)
+}
+
+// printEntries prints the entries at each index, and then the problems of the logs.
+func (v *logViewer) printEntries(ctx context.Context, printIndex func(raft.Index), flush func() error) error {
 	for index := v.nextIndex(v.from); index != 0 && index <= v.to; index = v.nextIndex(index + 1) {
 		if ctx.Err() != nil {
 			return errors.New("interrupted")
 		}
 		printIndex(index)
 	}
-	if err := out.Flush(); err != nil {
+	if err := flush(); err != nil {
 		return err
 	}
 	return v.reportProblems()
@@ -113,7 +118,7 @@ func explainUnusable(dir, command string, err error) error {
 		return err
 	}
 	if inside, _ := filepath.Glob(filepath.Join(dir, "*", "identity.json")); len(inside) > 0 {
-		return fmt.Errorf("%s is not a data directory: try 'dbdb %s %s'", dir, command, filepath.Dir(inside[0]))
+		return fmt.Errorf("%s is not a data directory: try dbdb %s %s", dir, command, usertext.ShellQuote(filepath.Dir(inside[0])))
 	}
 	return fmt.Errorf("%s is not a data directory: %w", dir, err)
 }
@@ -157,18 +162,18 @@ func (v *logViewer) reportProblems() (err error) {
 			clusters = append(clusters, id)
 		}
 		if log.Installing {
-			fmt.Fprintf(v.Err, "dbdb: %s has a snapshot that its WAL does not record yet; the node completes that step\n", log.dir)
+			cli.Say(v.Err, "%s has a snapshot that its WAL does not record yet; the node completes that step", log.dir)
 		}
 		if log.Corrupt != nil {
-			fmt.Fprintf(v.Err, "dbdb: %v\n", log.Corrupt)
+			cli.Say(v.Err, "%v", log.Corrupt)
 			err = cli.Exit(exitCorrupt, "the data is corrupt, so the output may be incomplete")
 		} else if torn := log.Torn; torn != nil {
-			fmt.Fprintf(v.Err, "dbdb: %s has a torn write of %d bytes at offset %d; the node erases it when it starts\n",
+			cli.Say(v.Err, "%s has a torn write of %d bytes at offset %d; the node erases it when it starts",
 				torn.File, torn.Bytes, torn.Offset)
 		}
 	}
 	if len(clusters) > 1 {
-		fmt.Fprintln(v.Err, "dbdb: these directories belong to different clusters, so their indexes and terms are unrelated")
+		cli.Say(v.Err, "these directories belong to different clusters, so their indexes and terms are unrelated")
 	}
 	return err
 }

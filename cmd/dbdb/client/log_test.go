@@ -349,7 +349,7 @@ func TestLogExplainsAnUnusablePath(t *testing.T) {
 	for path, want := range map[string]string{
 		"missing":    "missing is not a data directory",
 		"empty":      "empty is not a data directory",
-		".":          "try 'dbdb log n1'",
+		".":          "try dbdb log n1",
 		firstSegment: "not a directory",
 		"newer":      "has format 99",
 	} {
@@ -420,4 +420,21 @@ func TestLogShowsAnEntryThatIsLaterOverwritten(t *testing.T) {
 		assert.Regexp(t, `\n\d+ +\d+ +\d+ +set x=kept\n`, healed)
 		assert.NotRegexp(t, "x=lost|conflict", healed)
 	})
+}
+
+func TestHintOfLogQuotesTheDirectory(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.Mkdir("n$(touch ran)", 0o700))
+	testkit.WriteFile(t, "n$(touch ran)/identity.json", "")
+
+	stderr := closedPort(t).exits(exitUnusable, "log", ".")
+
+	assert.Contains(t, stderr, "try dbdb log 'n$(touch ran)'\n")
+}
+
+func TestFileNameCannotForgeAMessage(t *testing.T) {
+	stderr := closedPort(t).exits(exitUnusable, "log", "\x1b[2J\nforged")
+
+	assert.Contains(t, stderr, `dbdb: \x1b[2J\nforged is not a data directory`)
+	assert.Equal(t, 1, strings.Count(stderr, "\n"))
 }

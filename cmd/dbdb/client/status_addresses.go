@@ -79,11 +79,11 @@ func withOutsiders(err error, addresses []addressState) error {
 	for _, a := range addresses {
 		switch {
 		case a.halted != "":
-			err = fmt.Errorf("%w\n%s has halted: %s", err, a.addr, a.halted)
+			err = fmt.Errorf("%w. %s has halted: %s", err, a.addr, a.halted)
 		case first.cluster == "":
 			first = a
 		case a.cluster != "" && a.cluster != first.cluster:
-			err = fmt.Errorf("%w\n%s and %s belong to different clusters", err, first.addr, a.addr)
+			err = fmt.Errorf("%w. %s and %s belong to different clusters", err, first.addr, a.addr)
 		}
 	}
 	return err

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"syscall"
 
+	"dbdb/internal/usertext"
 	"dbdb/raft/wal"
 )
 
@@ -26,7 +27,7 @@ func newOwnerFS(old fs.FileInfo, cfg RecoverConfig) ownerFS {
 	ids := old.Sys().(*syscall.Stat_t)
 	warn := sync.OnceFunc(func() {
 		fmt.Fprintf(cfg.Out, "Warning: the new files did not get the owner of the old ones. Before you start the node, run: chown -R %d:%d %s\n",
-			ids.Uid, ids.Gid, cfg.DataDir)
+			ids.Uid, ids.Gid, usertext.ShellQuote(cfg.DataDir))
 	})
 	return ownerFS{uid: int(ids.Uid), gid: int(ids.Gid), warn: warn}
 }

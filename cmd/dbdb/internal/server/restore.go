@@ -12,6 +12,7 @@ import (
 
 	"dbdb/cmd/dbdb/internal/backup"
 	"dbdb/cmd/dbdb/internal/replay"
+	"dbdb/internal/usertext"
 	"dbdb/kvstore"
 	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
@@ -133,7 +134,7 @@ func (r *restoration) write(fsys wal.FS) (err error) {
 		return err
 	}
 	if isRestored {
-		fmt.Fprintf(r.Out, "%s already has exactly this backup.\n", r.DataDir)
+		fmt.Fprintf(r.Out, "%s already has exactly this backup.\n", usertext.Escape(r.DataDir))
 	} else if err := r.install(dir); err != nil {
 		return fmt.Errorf("the restore may be incomplete, so repeat it before you start %s: %w", r.NodeID, err)
 	}
@@ -171,7 +172,7 @@ func (r *restoration) install(dir *wal.Dir) error {
 
 // printPlan prints what will happen, and what only the operator can check.
 func (r *restoration) printPlan() {
-	fmt.Fprintf(r.Out, "%s becomes the only voter of a new cluster, with the backup's keys in %s.\n", r.NodeID, r.DataDir)
+	fmt.Fprintf(r.Out, "%s becomes the only voter of a new cluster, with the backup's keys in %s.\n", r.NodeID, usertext.Escape(r.DataDir))
 	fmt.Fprintf(r.Out, "  old cluster:  %s\n", cluster.ShortCluster(r.marker.Cluster()))
 	fmt.Fprintf(r.Out, "  backup index: %d\n", r.marker.Index())
 	fmt.Fprintf(r.Out, "  keys:         %d (%d with a TTL)\n", r.store.Len(), r.store.Expiring())
