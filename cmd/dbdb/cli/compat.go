@@ -3,6 +3,8 @@ package cli
 import (
 	"fmt"
 	"strings"
+
+	"dbdb/internal/secretfile"
 )
 
 // This file keeps the exported names of earlier releases working. New code should not use them.
@@ -16,3 +18,18 @@ func Excerpt(arg string) string {
 	}
 	return arg
 }
+
+// Mark is the byte order mark.
+const Mark = secretfile.ByteOrderMark
+
+// ReadText reads a small file, checks it with CheckText, and removes a leading byte order mark.
+func ReadText(path string) ([]byte, error) {
+	text, err := secretfile.Read(path)
+	if err != nil {
+		return nil, err
+	}
+	return text, CheckText(text)
+}
+
+// CheckText rejects binary data.
+func CheckText(text []byte) error { return secretfile.CheckText(text) }

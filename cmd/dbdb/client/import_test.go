@@ -214,10 +214,10 @@ func TestImportReadsWhatOtherProgramsSave(t *testing.T) {
 		}
 
 		for in, want := range map[string]string{
-			"\xff\xfe{\x00":            "the file is UTF-16 (PowerShell's default): save it as UTF-8",
-			"\x1f\x8b\x08\x08":         "the file is compressed: decompress it with gunzip",
-			"{\x00\"\x00":              "the file has NUL bytes, so it is binary or UTF-16: it must be UTF-8 text",
-			`{\rtf1\ansi`:              "the file is rich text (RTF): save it as plain text",
+			"\xff\xfe{\x00":            "the file must be uncompressed UTF-8 text",
+			"\x1f\x8b\x08\x08":         "the file must be uncompressed UTF-8 text",
+			"{\x00\"\x00":              "the file must be uncompressed UTF-8 text",
+			`{\rtf1\ansi`:              `line 1 is not valid JSON: invalid character '\\' looking for beginning of object key string`,
 			lines[0] + "\n{“key”:“x”}": "line 2 is not valid JSON: invalid character '“'",
 			"[" + lines[0] + ",\n":     "line 2 is not valid JSON: unexpected end of JSON input",
 			lines[0] + "\n{\n\"key\": \"y\"\n,}": "line 4 is not valid JSON: " +

@@ -8,16 +8,27 @@ import (
 	"fmt"
 	"io"
 	"sort"
+	"strings"
 	"unicode/utf8"
 
-	"dbdb/cmd/dbdb/cli"
+	"dbdb/kvstore"
+)
+
+// maxRecordBytes limits one JSON value, which the decoder holds in memory. The largest is a line of dbdb diff. It has
+// two values, in which JSON may take six bytes for each byte. The last MiB is for the key and for indentation.
+const maxRecordBytes = 2*6*kvstore.MaxValueBytes + 1<<20
+
+const (
+	separators    = ", \t\r\n" // these may stand between two values
+	byteOrderMark = "\ufeff"   // Notepad writes this at the start of a file
 )
 
 // valueReader reads a sequence of JSON values, and knows their line numbers. Export prints one value per line,
 // but jq and editors may spread a value over several lines, or wrap all values in an array.
 type valueReader struct {
-	decoder *json.Decoder
-	line    int // the line on which the last value starts
+	input   *bufio.Reader
+	decoder *json.Decoder // reads the input through valueReader.Read
+	line    int           // the line on which the last value starts
 
 	// The decoder reads ahead, and counts only bytes. To count lines, the reader follows it through a copy of
 	// the input.
@@ -36,19 +47,55 @@ const (
 	afterElement nesting = "[{}"
 )
 
-// newValueReader rejects UTF-16 and rich text, and skips a byte order mark.
+// newValueReader skips a byte order mark, and fails unless the input begins like UTF-8 text.
 func newValueReader(in io.Reader) (*valueReader, error) {
-	text := bufio.NewReader(in)
-	start, _ := text.Peek(4) // If the input is broken, the decoder's read fails too.
-	if err := cli.CheckText(start); err != nil {
-		return nil, err
+	r := &valueReader{input: bufio.NewReader(in)}
+	r.decoder = json.NewDecoder(r)
+	start, _ := r.input.Peek(2 * utf8.UTFMax) // If the input is broken, the decoder's read fails too.
+	firstTwo := fmt.Sprintf("%.2s", start)    // Peek may have cut a later character in two.
+	if !utf8.ValidString(firstTwo) || strings.Contains(firstTwo, "\x00") {
+		return nil, errors.New("the file must be uncompressed UTF-8 text")
 	}
-	if bytes.HasPrefix(start, []byte(cli.Mark)) {
-		_, _ = text.Discard(len(cli.Mark))
+	if bytes.HasPrefix(start, []byte(byteOrderMark)) {
+		_, _ = r.input.Discard(len(byteOrderMark))
 	}
-	r := &valueReader{}
-	r.decoder = json.NewDecoder(io.TeeReader(text, &r.pending))
 	return r, nil
+}
+
+// Read supplies the decoder, which asks for more only while its value is incomplete. So r.pending then holds
+// nothing but the start of that value.
+func (r *valueReader) Read(p []byte) (int, error) {
+	value := bytes.TrimLeft(r.pending.Bytes(), separators)
+	if len(value) > maxRecordBytes {
+		line := 1 + r.newlines + countNewlines(r.pending.Bytes()) - countNewlines(value)
+		return 0, fmt.Errorf("line %d begins a record that is larger than the limit of %d MiB", line, maxRecordBytes>>20)
+	}
+	if len(value) == 0 {
+		if err := r.skipBlanks(); err != nil {
+			return 0, err
+		}
+	}
+	n, err := r.input.Read(p[:min(len(p), 64<<10)]) // A larger read could carry a record far beyond the limit.
+	r.pending.Write(p[:n])
+	return n, err
+}
+
+// skipBlanks keeps the whitespace between two values from the decoder, which would scan all of it again after
+// each read.
+func (r *valueReader) skipBlanks() error {
+	for {
+		character, err := r.input.ReadByte()
+		if err != nil {
+			return err
+		}
+		switch character {
+		case '\n':
+			r.newlines++
+		case ' ', '\t', '\r':
+		default:
+			return r.input.UnreadByte()
+		}
+	}
 }
 
 func (r *valueReader) inArray() bool { return r.nesting != topLevel }
@@ -80,7 +127,7 @@ func (r *valueReader) skipBrackets() error {
 		switch {
 		case r.inArray() && !hasElement:
 			after = topLevel
-		case !r.inArray() && bytes.HasPrefix(bytes.TrimSpace(r.pending.Bytes()), []byte("[")):
+		case !r.inArray() && bytes.HasPrefix(bytes.TrimLeft(r.pending.Bytes(), " \t\r\n"), []byte("[")):
 			after = arrayStart
 		default:
 			return nil
@@ -98,7 +145,7 @@ func (r *valueReader) advance() (line int) {
 	decoded := r.pending.Next(int(r.decoder.InputOffset() - r.offset))
 	r.offset += int64(len(decoded))
 	r.newlines += countNewlines(decoded)
-	value := bytes.TrimLeft(decoded, ", \t\r\n")
+	value := bytes.TrimLeft(decoded, separators)
 	return 1 + r.newlines - countNewlines(value)
 }
 

@@ -1,0 +1,56 @@
+package backup
+
+import (
+	"io"
+	"strings"
+	"testing"
+
+	"dbdb/kvstore"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// endless repeats one byte forever.
+type endless byte
+
+func (e endless) Read(p []byte) (int, error) {
+	for k := range p {
+		p[k] = byte(e)
+	}
+	return len(p), nil
+}
+
+func TestEndlessRecordIsRefusedWithItsLine(t *testing.T) {
+	start := strings.NewReader("[\n\n" + `{"key":"a",` + "\n" + `"value":"`)
+
+	_, err := ReadAll(io.MultiReader(start, endless('x')))
+
+	assert.EqualError(t, err, "line 3 begins a record that is larger than the limit of 13 MiB")
+}
+
+func TestLargestLineOfADiffIsRead(t *testing.T) {
+	key, value := strings.Repeat(`\u0001`, kvstore.MaxKeyBytes), strings.Repeat(`\u0001`, kvstore.MaxValueBytes)
+	record := `{"value":"` + value + `","index":1}`
+	line := `{"key":"` + key + `","backup":` + record + `,"current":` + record + `,"cluster":"3f2a61d0"}`
+	r, err := newValueReader(strings.NewReader(line))
+	require.NoError(t, err)
+
+	err = r.next(new(struct{}))
+
+	assert.NoError(t, err)
+}
+
+func TestBlankLinesAreCountedButNotKept(t *testing.T) {
+	const blankLines = 1 << 20
+	input := io.MultiReader(strings.NewReader("[{},"), io.LimitReader(endless('\n'), blankLines), strings.NewReader("{}]"))
+	r, err := newValueReader(input)
+	require.NoError(t, err)
+
+	for range 2 {
+		require.NoError(t, r.next(new(struct{})))
+	}
+
+	assert.Equal(t, blankLines+1, r.line)
+	assert.Less(t, r.pending.Cap(), blankLines/4, "the decoder scans all pending blanks again after each read")
+}
