@@ -1,8 +1,12 @@
 package main
 
 import (
+	"os"
+	"strings"
 	"testing"
 
+	"dbdb/cmd/dbdb/cli"
+	"dbdb/rpc"
 	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
@@ -16,6 +20,45 @@ func writeKey(t *testing.T) (path string) {
 	code, secret, _ := runOnce(t, nil, "key")
 	require.Equal(t, 0, code)
 	return testkit.TempFile(t, "cluster.key", secret)
+}
+
+// openPublicFile opens a file that everyone can read, as a shell does for >>.
+func openPublicFile(t *testing.T, content string) *os.File {
+	file, err := os.OpenFile(testkit.TempFile(t, "tokens", content), os.O_WRONLY|os.O_APPEND, 0)
+	require.NoError(t, err)
+	t.Cleanup(func() { file.Close() })
+	require.NoError(t, file.Chmod(0o644))
+	return file
+}
+
+func TestKeyMakesOnlyAnEmptyFilePrivate(t *testing.T) {
+	for _, tc := range []struct {
+		content, wantMessage string
+		wantMode             os.FileMode
+	}{
+		{content: "", wantMode: 0o600, wantMessage: "Only the file's owner can read the secret.\n"},
+		{content: "# tokens\n", wantMode: 0o644},
+	} {
+		file := openPublicFile(t, tc.content)
+		var stderr strings.Builder
+
+		code := run(t.Context(), network{}, []string{"key"}, nil, cli.Streams{Out: file, Err: &stderr})
+
+		require.Zero(t, code)
+		info, err := file.Stat()
+		require.NoError(t, err)
+		assert.Equal(t, tc.wantMode, info.Mode())
+		assert.Equal(t, tc.wantMessage, stderr.String())
+	}
+}
+
+func TestKeyWritesNoMessageIntoTheSecretsFile(t *testing.T) {
+	file := openPublicFile(t, "")
+
+	run(t.Context(), network{}, []string{"key"}, nil, cli.Streams{Out: file, Err: file})
+
+	_, err := rpc.OpenKey(file.Name())
+	assert.NoError(t, err)
 }
 
 func TestOnlyNodesWithTheClusterKeyJoin(t *testing.T) {
