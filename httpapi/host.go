@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"dbdb/internal/usertext"
 	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
+	"dbdb/kvstore/usertext"
 	"dbdb/raft"
 )
 

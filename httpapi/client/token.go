@@ -8,7 +8,7 @@ import (
 	"time"
 	"unicode"
 
-	"dbdb/internal/secretfile"
+	"dbdb/rpc/secretfile"
 )
 
 // This file supplies the token, and rereads a token file so that tokens can be rotated.

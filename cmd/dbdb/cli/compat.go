@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"dbdb/internal/secretfile"
+	"dbdb/rpc/secretfile"
 )
 
 // This file keeps the exported names of earlier releases working. New code should not use them.

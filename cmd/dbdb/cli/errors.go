@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"dbdb/internal/usertext"
+	"dbdb/kvstore/usertext"
 )
 
 // HelpHint points to the full help. It follows an error that a usage line would not explain.

@@ -12,7 +12,7 @@ import (
 	"strconv"
 
 	"dbdb/cmd/dbdb/cli"
-	"dbdb/internal/usertext"
+	"dbdb/kvstore/usertext"
 	"dbdb/raft"
 	"dbdb/raft/wal"
 )

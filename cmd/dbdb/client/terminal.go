@@ -15,8 +15,8 @@ import (
 
 	"dbdb/cmd/dbdb/cli"
 	dbdb "dbdb/httpapi/client"
-	"dbdb/internal/usertext"
 	"dbdb/kvstore/cluster"
+	"dbdb/kvstore/usertext"
 
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"

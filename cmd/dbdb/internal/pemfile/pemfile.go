@@ -5,7 +5,7 @@ import (
 	"encoding/pem"
 	"errors"
 
-	"dbdb/internal/secretfile"
+	"dbdb/rpc/secretfile"
 )
 
 // Read reads the file of a certificate, a private key or a CA.

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"os"
 
-	"dbdb/internal/usertext"
+	"dbdb/kvstore/usertext"
 )
 
 // Error rejects a value that must not be printed.

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"syscall"
 
-	"dbdb/internal/usertext"
+	"dbdb/kvstore/usertext"
 	"dbdb/raft/wal"
 )
 

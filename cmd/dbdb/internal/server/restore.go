@@ -12,10 +12,10 @@ import (
 
 	"dbdb/cmd/dbdb/internal/backup"
 	"dbdb/cmd/dbdb/internal/replay"
-	"dbdb/internal/usertext"
 	"dbdb/kvstore"
 	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
+	"dbdb/kvstore/usertext"
 	"dbdb/raft"
 	"dbdb/raft/wal"
 )

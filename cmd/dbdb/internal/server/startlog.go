@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"dbdb/internal/usertext"
 	"dbdb/kvstore/cluster"
+	"dbdb/kvstore/usertext"
 	"dbdb/raft"
 )
 

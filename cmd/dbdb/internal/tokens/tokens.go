@@ -11,8 +11,8 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"dbdb/internal/secretfile"
 	"dbdb/kvstore/api"
+	"dbdb/rpc/secretfile"
 )
 
 // File is a reloadable token file.
