@@ -142,7 +142,7 @@ func TestLeftoverNodeReportsTheRecoveredCluster(t *testing.T) {
 				leftover.shutDown()
 				_, plan, _ := leftover.runRecover()
 
-				assert.Regexp(t, `a restore, a recovery or an accident, and either cluster may have writes .* Delete nothing, and follow "dbdb help recover"`, status)
+				assert.Regexp(t, `a restore, a recovery or an accident, and either cluster may have writes .* Delete nothing, and read "Two clusters"`, status)
 				assert.NotContains(t, status, "its data")
 				assert.Regexp(t, "node3 at "+nodes[2].addr()+", in another cluster, .{4}…, which serves\n", plan)
 				assert.Contains(t, plan, "Warning: another cluster runs at the members' addresses.")

@@ -51,7 +51,7 @@ func TestSurvivorOfAPairReportsTheSecondCluster(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		_, node2 := m.wipedFounder(t)
 		time.Sleep(time.Second) // Wait until node1 has rejected a connection from node2.
-		assert.Regexp(t, `2 of 2 are needed\. node1 belongs to another cluster\. .*"dbdb help recover"`, m.statusAt(node2))
+		assert.Regexp(t, `2 of 2 are needed\. node1 belongs to another cluster\. .*"Two clusters"`, m.statusAt(node2))
 	})
 }
 

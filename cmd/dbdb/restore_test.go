@@ -1,6 +1,8 @@
 package main
 
 import (
+	"context"
+	"io"
 	"io/fs"
 	"net/http"
 	"os"
@@ -126,6 +128,22 @@ func TestPlanSaysThatABackupWithoutAPrefixMustBeWhole(t *testing.T) {
 	_, stdout, _ := realMachine(t).newNode("node1").runRestore(savedKeys + curlMarker)
 
 	assert.Contains(t, stdout, "It must have all keys")
+}
+
+func TestRestoreThatWaitsForItsInputCanBeInterrupted(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		silent, writer := io.Pipe()
+		defer writer.Close()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		args := []string{"recover", "--from", "-", "--node-id", "node1", "--data-dir", t.TempDir()}
+		var stderr strings.Builder
+
+		code := m.run(ctx, args, nil, cli.Streams{In: silent, Out: io.Discard, Err: &stderr})
+
+		assert.NotZero(t, code)
+		assert.Contains(t, stderr.String(), "interrupted")
+	})
 }
 
 func TestRestoreOfABadFileCreatesNothing(t *testing.T) {

@@ -45,13 +45,18 @@ func (i *importer) peekMarker() *backup.Marker {
 	return &marker
 }
 
-// checkCopy rejects an import that looks like the restore of a lost cluster, but would lower its fencing tokens.
+// checkCopy rejects an import that looks like the restore of a lost cluster, but would lower its fencing tokens. It also
+// rejects the export of a node that has returned after a recovery, which is meant for dbdb diff.
 // outcome says what the import has done so far.
 func (i *importer) checkCopy(marker *backup.Marker, clusterIndex uint64, outcome string) error {
 	if i.isCopy || marker == nil {
 		return nil
 	}
 	isWholeOtherCluster := marker.Scope() == "" && marker.Cluster() != i.cluster
+	if isWholeOtherCluster && marker.Uncommitted && marker.Index() <= clusterIndex {
+		err := fmt.Errorf("these are all keys of a node of another cluster, which would undo this cluster's later writes. %s", outcome)
+		return cli.WithHint(err, "To bring back only the missed writes, use dbdb diff. To overwrite the keys, add --copy")
+	}
 	if !isWholeOtherCluster || marker.Index() <= clusterIndex {
 		return nil
 	}

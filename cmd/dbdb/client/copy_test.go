@@ -93,3 +93,18 @@ func TestImportOfItsOwnClusterNeedsNoCopy(t *testing.T) {
 		assert.Contains(t, stderr, "the backup's index (400) is ahead")
 	})
 }
+
+// After a recovery, the new cluster is ahead of every file of the old cluster.
+func TestImportSendsTheExportOfAReturnedNodeToDiff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		n.ok("set", "a", "later")
+		path := testkit.TempFile(t, "node1", `{"key":"a","value":"old","index":1}
+			{"index":1,"since":"3f2a61d0-1","prefix":"","stale":true,"uncommitted":true}`)
+
+		stderr := n.exits(exitFailure, "import", path)
+
+		assert.Regexp(t, `Nothing was stored\n.*dbdb diff.*--copy`, stderr)
+		assert.Equal(t, "later", n.ok("get", "a"))
+	})
+}

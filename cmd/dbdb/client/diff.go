@@ -61,7 +61,7 @@ func (d *differ) run(ctx context.Context) error {
 		return err
 	}
 	defer closeFile()
-	file, err := backup.ReadAll(d.input(ctx, "a backup"))
+	file, err := backup.ReadAll(Input(ctx, d.Streams, "a backup"))
 	if err != nil {
 		return fmt.Errorf("nothing was compared: %w", err)
 	}
@@ -91,8 +91,11 @@ func (d *differ) run(ctx context.Context) error {
 // scope returns the prefix to read from the cluster. Unless the file is intact, only its own keys matter. So a
 // selection from a whole backup needs no token for all keys.
 func (d *differ) scope(file *backup.Contents) string {
-	if d.isIntact || len(file.Entries) == 0 {
-		return file.Marker().Scope() // A file without keys has a marker, or it would be empty.
+	if d.isIntact {
+		return file.Marker().Scope()
+	}
+	if len(file.Entries) == 0 {
+		return cmp.Or(file.Marker(), new(backup.Marker)).Scope() // The marker of a page does not count as a marker.
 	}
 	first, last := file.Entries[0], file.Entries[len(file.Entries)-1]
 	return commonPrefix(first.Key, last.Key)

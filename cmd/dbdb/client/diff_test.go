@@ -9,6 +9,8 @@ import (
 
 	"dbdb/kvstore"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -264,5 +266,15 @@ func TestImportIgnoresTheFieldsOfADiffInAHandWrittenLine(t *testing.T) {
 		n.pipeOK(`{"key":"a","value":"1","backup":true,"current":7,"cluster":"prod"}`, "import")
 
 		assert.Equal(t, "a=1", n.values())
+	})
+}
+
+func TestDiffOfAnEmptyPageClaimsNothingAboutTheClustersKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		path := testkit.TempFile(t, "page", `{"index":3,"since":"abcdef01-3","more":true}`)
+
+		stderr := newNode(t).exits(exitOK, "diff", path)
+
+		assert.Contains(t, stderr, "keys that only the cluster has are not listed")
 	})
 }

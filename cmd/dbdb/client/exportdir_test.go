@@ -35,8 +35,25 @@ func TestExportOfADirectoryEqualsAStaleExport(t *testing.T) {
 		synctest.Wait()
 		require.NotZero(t, c.Nodes[0].Status().SnapshotIndex)
 
-		assert.Equal(t, n.ok("export", "--stale"), n.ok("export", "--data-dir", c.Nodes[0].Dir))
-		assert.Equal(t, n.ok("export", "--stale", "a/"), n.ok("export", "--data-dir", c.Nodes[0].Dir, "a/"))
+		uncommitted := strings.NewReplacer(`"stale":true`, `"stale":true,"uncommitted":true`)
+		assert.Equal(t, uncommitted.Replace(n.ok("export", "--stale")), n.ok("export", "--data-dir", c.Nodes[0].Dir))
+		assert.Equal(t, uncommitted.Replace(n.ok("export", "--stale", "a/")), n.ok("export", "--data-dir", c.Nodes[0].Dir, "a/"))
+	})
+}
+
+// The directory could be that of a deposed leader, whose log is longer than the backup's, but lacks its last writes.
+func TestExportOfADirectoryReplacesNoBackupOfItsCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := dbdbtest.NewVirtual(t, 1)
+		n := firstNode(t, c)
+		n.ok("set", "a", "1")
+		path := filepath.Join(t.TempDir(), "all.jsonl")
+		n.ok("export", "--to", path)
+		n.ok("set", "b", "1")
+
+		stderr := n.exits(exitFailure, "export", "--data-dir", c.Nodes[0].Dir, "--to", path)
+
+		assert.Contains(t, stderr, "may have acknowledged writes that this directory lacks")
 	})
 }
 
@@ -63,7 +80,7 @@ func TestExportOfADirectoryNeedsNoNodeAndNoCommit(t *testing.T) {
 
 	backup := e.ok("export", "--data-dir", "n1")
 
-	assert.Regexp(t, `^{"key":"a","value":"1","index":1}\n{"index":1,"since":"3f2a61d0-1",.*"stale":true}\n$`, backup)
+	assert.Regexp(t, `^{"key":"a","value":"1","index":1}\n{"index":1,"since":"3f2a61d0-1",.*"stale":true,"uncommitted":true}\n$`, backup)
 }
 
 func TestExportOfADirectoryWarnsOfACommandThatItSkips(t *testing.T) {

@@ -31,6 +31,8 @@ func checkReplacement(oldPath, exportPath string) error {
 	defer export.Close()
 
 	switch {
+	case old.Cluster() == export.Cluster() && export.Uncommitted && !old.Uncommitted:
+		return errors.New("it may have acknowledged writes that this directory lacks, whatever their indexes are")
 	case old.Cluster() == export.Cluster() && old.Index() > export.Index():
 		return fmt.Errorf("it is newer (index %d) than this export (index %d)", old.Index(), export.Index())
 	case old.Cluster() == export.Cluster() && old.Scope() == export.Scope():

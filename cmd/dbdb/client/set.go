@@ -69,7 +69,7 @@ func (s *setter) readValue(ctx context.Context) (string, error) {
 		return "", cli.Misuse(`to store an empty value: dbdb set <key> ""`, "the value is missing, and standard input %s", why)
 	}
 	// Read one byte beyond the limit, so that the node rejects a value that is too large.
-	value, err := io.ReadAll(io.LimitReader(s.input(ctx, "the value"), kvstore.MaxValueBytes+1))
+	value, err := io.ReadAll(io.LimitReader(Input(ctx, s.Streams, "the value"), kvstore.MaxValueBytes+1))
 	if err != nil {
 		return "", fmt.Errorf("cannot read the value: %w", err)
 	}

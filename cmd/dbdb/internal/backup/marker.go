@@ -29,6 +29,9 @@ type manifest struct {
 	KeyCount    *looseNumber `json:"keyCount"`
 	KeyChecksum looseNumber  `json:"keyChecksum"` // the sum of keyHash, so the order of lines does not matter
 	Stale       bool         `json:"stale,omitempty"`
+	// Uncommitted is set if the keys come from a data directory, whose last entries may not be committed. The index
+	// then says nothing about which of two backups is newer: a deposed leader can have the longest log.
+	Uncommitted bool `json:"uncommitted,omitempty"`
 	// OriginalPrefix is encoded in base64, so that a search and replace of the prefix leaves it alone.
 	OriginalPrefix []byte `json:"originalPrefix,omitempty"`
 }
@@ -102,12 +105,13 @@ func (m Marker) CheckKeys(keys iter.Seq[string]) error {
 }
 
 var (
-	sincePattern  = regexp.MustCompile(`"since":\s*"(\w+-\d+)"`)
-	prefixPattern = regexp.MustCompile(`"prefix":\s*("(?:\\.|[^"\\])*")`)
+	sincePattern       = regexp.MustCompile(`"since":\s*"(\w+-\d+)"`)
+	uncommittedPattern = regexp.MustCompile(`"uncommitted":\s*true`)
+	prefixPattern      = regexp.MustCompile(`"prefix":\s*("(?:\\.|[^"\\])*")`)
 )
 
-// PeekMarker searches the end of a file for the marker's fields Since and Prefix, and does not move the file's offset.
-// Since is "" if the file has no marker.
+// PeekMarker searches the end of a file for the marker's fields Since, Prefix and Uncommitted, and does not move
+// the file's offset. Since is "" if the file has no marker.
 func PeekMarker(f *os.File) (m Marker, err error) {
 	info, err := f.Stat()
 	if err != nil {
@@ -122,6 +126,7 @@ func PeekMarker(f *os.File) (m Marker, err error) {
 	for _, match := range sincePattern.FindAllSubmatch(tail, -1) {
 		m.Since = string(match[1])
 	}
+	m.Uncommitted = uncommittedPattern.Match(tail)
 	if match := prefixPattern.FindSubmatch(tail); match != nil {
 		// Releases differ in which characters they escape, so only decoded prefixes can be compared.
 		if json.Unmarshal(match[1], &m.Prefix) != nil {

@@ -12,9 +12,10 @@ import (
 
 // Writer turns the lines of a prefix scan into a backup.
 type Writer struct {
-	Out    io.Writer
-	Prefix string
-	Stale  bool // the keys may lack recent writes
+	Out         io.Writer
+	Prefix      string
+	Stale       bool // the keys may lack recent writes
+	Uncommitted bool // the keys come from a data directory
 
 	count    looseNumber
 	checksum uint32
@@ -46,6 +47,7 @@ func (w *Writer) WriteMarker(line []byte) error {
 		KeyCount:       &w.count,
 		KeyChecksum:    looseNumber(w.checksum),
 		Stale:          w.Stale,
+		Uncommitted:    w.Uncommitted,
 		OriginalPrefix: []byte(w.Prefix),
 	})
 	_, err := fmt.Fprintf(w.Out, "%s,%s", bytes.TrimSuffix(line, []byte("}\n")), fields[1:])

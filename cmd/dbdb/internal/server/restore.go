@@ -180,6 +180,10 @@ func (r *restoration) printPlan() {
 	fmt.Fprintln(r.Out, "Writes that the backup lacks are lost, and every TTL starts again.")
 	fmt.Fprintln(r.Out, "Stop all nodes of the old cluster first. A backup names no members, so nothing checks that they are lost.")
 	fmt.Fprintln(r.Out, "If the cluster has lost only one node and still serves, do not restore that node: replace it.")
+	if r.marker.Uncommitted {
+		fmt.Fprintln(r.Out, "Warning: this file comes from a data directory, so its index does not show that it is newer than a survivor. "+
+			"If you still have that directory, compare the plans, and recover the best directory instead.")
+	}
 	if r.marker.Stale {
 		fmt.Fprintln(r.Out, "Warning: this is a stale export. It may lack writes that were acknowledged before it was made.")
 	}

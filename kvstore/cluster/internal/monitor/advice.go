@@ -10,4 +10,4 @@ const RecoveryAdvice = `If a majority of the voters are lost for good, delete no
 // twoClustersAdvice is for nodes that should form one cluster, but belong to two. Neither side can know which
 // cluster has the data that the operator wants.
 const twoClustersAdvice = "The newer cluster may be a restore, a recovery or an accident, and either cluster may have writes that the other lacks. " +
-	`Delete nothing, and follow "dbdb help recover"`
+	`Delete nothing, and read "Two clusters" in the manual's recovery.md`
