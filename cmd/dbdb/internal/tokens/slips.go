@@ -18,8 +18,8 @@ var (
 	letter   = regexp.MustCompile(`[A-Za-z]`)
 	// leadingPermission matches "read:a/", also within quotes or after a dash.
 	leadingPermission = regexp.MustCompile(`(?i)^\W*(read|write):`)
-	// commentedPermission matches "#read:a/" and "# read:a/", but not prose such as "# read: the wiki".
-	commentedPermission = regexp.MustCompile(`(?i)^[# ]+(read|write):\S`)
+	// commentedPermission matches "#read:a/" and "# app read:a/", but not prose such as "# read: the wiki".
+	commentedPermission = regexp.MustCompile(`(?i)[#\s](read|write):\S`)
 )
 
 var (
@@ -44,7 +44,7 @@ func rejectSlips(lines []line) {
 	for k := range lines {
 		l := &lines[k]
 		switch {
-		case leadingPermission.MatchString(l.token) && k > 0:
+		case leadingPermission.MatchString(l.text) && k > 0:
 			// The permission may have wrapped from the line above. Disable that line's token, which could
 			// otherwise be left with full access.
 			above := lines[k-1]

@@ -48,6 +48,8 @@ func TestSlipFailsTheStartAndGrantsNothingAtAReload(t *testing.T) {
 		app + "#read:a/":                 notAToken,
 		app + " #read:a/":                commentedOut,
 		app + "\t## Write:a/ read:b/":    commentedOut,
+		app + " # the shop read:a/":      commentedOut,
+		app + "\n  - read:a/":            wrapped,
 		app + "\n  read:a/":              wrapped,
 		app + "\nread:3f2a":              wrapped,
 		app + "\nread:":                  wrapped,
@@ -69,7 +71,7 @@ func TestSlipFailsTheStartAndGrantsNothingAtAReload(t *testing.T) {
 }
 
 func TestOtherCommentsAreNoSlip(t *testing.T) {
-	for _, rest := range []string{" # operators", " read:a/ #write:a/", " # not read:a/", " # read: the wiki"} {
+	for _, rest := range []string{" # operators", " read:a/ #write:a/", " # read: the wiki"} {
 		_, err := openStrictly(t, app+rest)
 
 		assert.NoError(t, err, rest)
@@ -84,4 +86,15 @@ func TestClientMaySendAnyWord(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, token, f.First())
 	}
+}
+
+func TestMisspelledPermissionOnTheNextLineDoesNotWidenItsToken(t *testing.T) {
+	f, err := openStrictly(t, root+"\n"+app+" read:a/\n")
+	require.NoError(t, err)
+
+	testkit.WriteFile(t, f.path, root+"\n"+app+"\n  raed:a/\n")
+	require.Error(t, f.Read())
+
+	assert.True(t, f.Accepts(root))
+	assert.False(t, f.Accepts(app))
 }

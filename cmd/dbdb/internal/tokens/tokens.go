@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"errors"
-	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -39,13 +38,10 @@ func (t *table) enabled() []line {
 	return slices.DeleteFunc(slices.Clone(t.lines), func(l line) bool { return t.permissions[hash(l.token)] == nil })
 }
 
-// sharesTokenWith reports whether one of the lines has a token of the table, even a disabled one.
-func (t *table) sharesTokenWith(lines []line) bool {
-	known := map[string]bool{}
-	for _, l := range t.lines {
-		known[l.token] = true
-	}
-	return slices.ContainsFunc(lines, func(l line) bool { return known[l.token] })
+// hasFull reports whether a token is enabled, and has full access.
+func (t *table) hasFull(token string) bool {
+	p := t.permissions[hash(token)]
+	return p != nil && p.Full
 }
 
 // Open reads the token file of a client, or of a node inside a test. Any invalid line is an error, but any word may be
@@ -117,15 +113,14 @@ func (f *File) load(lines []line, endsWithNewline bool) error {
 		rejectSlips(lines)
 	}
 	disabled, err := validate(lines)
-	if isReload && err != nil && !old.sharesTokenWith(lines) {
-		// This may be another kind of file, such as a certificate. Its public lines of base64 have the form of tokens.
-		f.current.Store(&table{lines: old.lines})
-		return fmt.Errorf("%w; the file has none of its former tokens, so its other lines are disabled too", err)
-	}
+	// A file with an invalid line gives no token full access that lacks it. That line may be a token's lost
+	// permission, or may begin a certificate, whose public lines of base64 have the form of tokens.
+	isSuspect := f.strict && isReload && err != nil
 
 	t := &table{permissions: map[[sha256.Size]byte]*api.Permissions{}, lines: lines}
 	for _, l := range lines {
-		if disabled[l.token] {
+		gainsFullAccess := isSuspect && l.permissions.Full && !old.hasFull(l.token)
+		if disabled[l.token] || gainsFullAccess {
 			continue
 		}
 		t.permissions[hash(l.token)] = &l.permissions

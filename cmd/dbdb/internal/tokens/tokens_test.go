@@ -169,8 +169,9 @@ func TestHalfWrittenFilesKeepTheTokens(t *testing.T) {
 func TestLinesOfAnotherKindOfFileDoNotBecomeTokens(t *testing.T) {
 	const public = "MIIBhTCCASugAwIBAgIQIRi6zePL6mKjOipn"
 	for format, text := range map[string]string{
-		"PEM":       "-----BEGIN CERTIFICATE-----\n" + public + "\n-----END CERTIFICATE-----\n",
-		"rich text": `{\rtf1 ` + root + `{\*\themedata` + "\n" + public + "\n}}\n",
+		"PEM":          "-----BEGIN CERTIFICATE-----\n" + public + "\n-----END CERTIFICATE-----\n",
+		"appended PEM": root + "\n-----BEGIN CERTIFICATE-----\n" + public + "\n-----END CERTIFICATE-----\n",
+		"rich text":    `{\rtf1 ` + root + `{\*\themedata` + "\n" + public + "\n}}\n",
 	} {
 		f, err := openStrictly(t, root+"\n")
 		require.NoError(t, err)
