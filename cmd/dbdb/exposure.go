@@ -22,6 +22,9 @@ const adviceForAMember = `This node has data. If its cluster runs without these 
 Afterwards, secure all nodes together, because a cluster key on only one node splits the cluster:
 see "Secure a running cluster" in the manual's security.md. If the other nodes have the secrets, give it the same files.`
 
+const adviceWithoutTokens = `Give it the other nodes' token file, or a new one from "dbdb key > tokens", with --token-file (DBDB_TOKEN_FILE).
+Or, if its clients have no token yet, and everyone who reaches the node may read and destroy its data, set DBDB_INSECURE=true.`
+
 // checkExposure fails if other hosts could use the node without credentials, unless the operator allows that.
 func (o *options) checkExposure() error {
 	missing := o.MissingSecrets()
@@ -31,6 +34,9 @@ func (o *options) checkExposure() error {
 	problem := fmt.Sprintf("other hosts can reach --bind %s, so the node needs %s", o.Bind, strings.Join(missing, " and "))
 	if len(o.unknownEnv) > 0 { // One of them may be a misspelled variable for a secret.
 		problem += "; it ignores the unknown " + strings.Join(o.unknownEnv, ", ")
+	}
+	if o.ClusterKey != nil { // Tokens split no cluster, and the advice for a member would open a secured one.
+		return cli.Misuse(adviceWithoutTokens, "%s", problem)
 	}
 	if wal.Exists(o.DataDir) {
 		return cli.Misuse(adviceForAMember, "%s", problem)

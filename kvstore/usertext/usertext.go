@@ -36,7 +36,8 @@ func Escape(text string) string {
 
 // ShellQuote returns text as one argument of a command that a message suggests. A plain word stays as it is.
 func ShellQuote(text string) string {
-	if text != "" && !strings.ContainsFunc(text, isSpecialInShell) {
+	isPlain := !strings.ContainsFunc(text, isSpecialInShell) && !strings.HasPrefix(text, "=") // zsh expands =name.
+	if text != "" && isPlain {
 		return text
 	}
 	if Escape(text) == text {
