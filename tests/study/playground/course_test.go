@@ -29,7 +29,7 @@ import (
 // enterCopyOfProject enters a copy in which the playground and the course can be compiled.
 func enterCopyOfProject(t *testing.T) {
 	dir := t.TempDir()
-	for _, folder := range []string{"raft", "rpc", "kvstore", "httpapi", "internal", "tests"} {
+	for _, folder := range []string{"raft", "rpc", "kvstore", "httpapi", "tests"} {
 		require.NoError(t, os.CopyFS(filepath.Join(dir, folder), os.DirFS(folder)))
 	}
 	for _, file := range []string{"go.mod", "go.sum", "Makefile"} {
