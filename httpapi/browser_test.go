@@ -49,11 +49,11 @@ func TestCurlIsToldOfTheWebUI(t *testing.T) {
 
 // A value of the store may be markup. The policy forbids scripts in it, and text is never parsed.
 func TestLintPageMakesNoMarkupFromText(t *testing.T) {
-	testkit.Lint(t, "Build the element with the helpers of httpapi/webpage/dom.js, and load nothing from another host.")
-	scripts, err := filepath.Glob("webpage/[^.]*.js")
+	testkit.Lint(t, "Build the element with the helpers of httpapi/internal/webpage/dom.js, and load nothing from another host.")
+	scripts, err := filepath.Glob("internal/webpage/[^.]*.js")
 	require.NoError(t, err)
 	require.NotEmpty(t, scripts)
-	for _, name := range append(scripts, "webpage/index.html") {
+	for _, name := range append(scripts, "internal/webpage/index.html") {
 		text, err := os.ReadFile(name)
 		require.NoError(t, err)
 		assert.NotRegexp(t, `innerHTML|outerHTML|insertAdjacentHTML|document\.write|eval\(| on\w+="| style="|https?://[^w]`, string(text), name)

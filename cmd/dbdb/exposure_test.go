@@ -5,7 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"dbdb/cmd/dbdb/cli"
+	"dbdb/cmd/dbdb/internal/cli"
 
 	"github.com/stretchr/testify/assert"
 )

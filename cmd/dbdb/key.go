@@ -6,19 +6,19 @@ import (
 	"io/fs"
 	"os"
 
-	"dbdb/cmd/dbdb/cli"
-	"dbdb/cmd/dbdb/client"
+	"dbdb/cmd/dbdb/commands"
+	"dbdb/cmd/dbdb/internal/cli"
 	"dbdb/rpc"
 )
 
 // keyCommand is dbdb key.
-func keyCommand(s cli.Streams) client.Command {
+func keyCommand(s cli.Streams) commands.Command {
 	run := func(stdout io.Writer) error {
 		makePrivate(s)
 		_, err := fmt.Fprintln(stdout, rpc.NewSecret())
 		return err
 	}
-	return client.Command{Name: "key", Help: "generate a secret for --cluster-key or --token-file", Local: run}
+	return commands.Command{Name: "key", Help: "generate a secret for --cluster-key or --token-file", Local: run}
 }
 
 // makePrivate restricts the file of "dbdb key > file" to its owner, because the shell has created it for everyone

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"dbdb/cmd/dbdb/cli"
+	"dbdb/cmd/dbdb/internal/cli"
 	"dbdb/rpc"
 	"dbdb/tests/testkit"
 

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"dbdb/cmd/dbdb/cli"
+	"dbdb/cmd/dbdb/internal/cli"
 	"dbdb/raft/wal"
 	"dbdb/tests/testkit"
 

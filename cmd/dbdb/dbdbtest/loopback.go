@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"dbdb/cmd/dbdb/internal/httpclient"
 	"dbdb/cmd/dbdb/internal/server"
-	"dbdb/cmd/dbdb/internal/transport"
 	"dbdb/raft/wal"
 )
 
@@ -26,7 +26,7 @@ func (l loopback) place(cfg *server.Config) {
 func (loopback) listen() (net.Listener, error) { return net.Listen("tcp", address(loopbackHost, 0)) }
 
 func (loopback) dial(ctx context.Context, addr string) (net.Conn, error) {
-	return transport.Dial(ctx, addr)
+	return httpclient.Dial(ctx, addr)
 }
 
 // reservePort returns a free port, and keeps a connection to that port open until the test ends. The

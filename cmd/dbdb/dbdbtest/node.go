@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"dbdb/cmd/dbdb/internal/httpclient"
 	"dbdb/cmd/dbdb/internal/server"
-	"dbdb/cmd/dbdb/internal/transport"
 	"dbdb/kvstore/api"
 	"dbdb/tests/testkit"
 )
@@ -26,8 +26,8 @@ type Node struct {
 	cfg      server.Config
 	raftAddr string
 	party    party
-	observer transport.Client // for Status; no partition affects it
-	stop     func()           // nil while the node is stopped
+	observer httpclient.Client // for Status; no partition affects it
+	stop     func()            // nil while the node is stopped
 }
 
 func address(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }

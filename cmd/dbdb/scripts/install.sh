@@ -2,7 +2,7 @@
 # Installs a binary, shell completions and the manual. Usage: install.sh BINARY PREFIX
 set -euo pipefail
 binary=$1 prefix=$2
-manual=(LICENSE httpapi/README.md httpapi/client/README.md httpapi/python.md httpapi/openapi.yaml httpapi/webpage/picture.png cmd/dbdb/README.md cmd/dbdb/docs/*.md cmd/dbdb/package/dbdb.* cmd/dbdb/package/kubernetes.yaml)
+manual=(LICENSE httpapi/README.md httpapi/client/README.md httpapi/python.md httpapi/openapi.yaml httpapi/internal/webpage/picture.png cmd/dbdb/README.md cmd/dbdb/docs/*.md cmd/dbdb/package/dbdb.* cmd/dbdb/package/kubernetes.yaml)
 
 umask 022
 # install -d would reset the mode of directories that exist.

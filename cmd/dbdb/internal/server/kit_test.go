@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"dbdb/cmd/dbdb/dbdbtest"
+	"dbdb/cmd/dbdb/internal/httpclient"
 	"dbdb/cmd/dbdb/internal/server"
-	"dbdb/cmd/dbdb/internal/transport"
 	"dbdb/httpapi/client"
 	"dbdb/tests/testkit"
 
@@ -22,11 +22,11 @@ import (
 type testCluster struct {
 	*dbdbtest.Cluster
 	t      *testing.T
-	sender transport.Client
+	sender httpclient.Client
 }
 
 func wrap(t *testing.T, c *dbdbtest.Cluster) testCluster {
-	return testCluster{c, t, transport.Client{}.WithDial(c.Dial)}
+	return testCluster{c, t, httpclient.Client{}.WithDial(c.Dial)}
 }
 
 // newCluster starts nodes in virtual time.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"dbdb/cmd/dbdb/internal/transport"
+	"dbdb/cmd/dbdb/internal/httpclient"
 	"dbdb/kvstore/api"
 	"dbdb/raft"
 	"dbdb/tests/simnet"
@@ -37,7 +37,7 @@ func TestOnlyRunningVotersPreventRecovery(t *testing.T) {
 		go http.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			_ = json.NewEncoder(w).Encode(api.StatusReply{ID: "node3.c", Name: "node3", Cluster: "3f2a"})
 		}))
-		peers := transport.Client{}.WithDial(process.Dial)
+		peers := httpclient.Client{}.WithDial(process.Dial)
 		checkWithNode3As := func(role raft.Role) error {
 			self := raft.Member{ID: "node1.a", Role: raft.Voter, HTTPAddr: address(1)}
 			r := recovery{RecoverConfig: RecoverConfig{Client: peers}, cluster: "3f2a", self: self}

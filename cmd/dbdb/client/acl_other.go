@@ -1,8 +1,0 @@
-//go:build !linux
-
-package client
-
-import "io/fs"
-
-// copyACL does nothing, because only Linux's ACLs are supported.
-func copyACL(ownedFile, string, fs.FileInfo, bool) error { return nil }
