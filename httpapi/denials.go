@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"dbdb/kvstore/api"
-	"dbdb/kvstore/cluster"
+	"dbdb/kvstore/usertext"
 )
 
 // This file logs the requests that were denied with 401 or 403.
@@ -56,7 +56,7 @@ func (d *denialLog) record(r *http.Request, err error) {
 			reason = "the request has no token"
 		}
 	}
-	d.log.Warn("denied a request", "client", host, "method", cluster.Shorten(r.Method), "path", cluster.Shorten(r.URL.Path),
+	d.log.Warn("denied a request", "client", host, "method", usertext.Shorten(r.Method), "path", usertext.Shorten(r.URL.Path),
 		"code", p.Code, "reason", reason, "suppressed", suppressed)
 }
 

@@ -11,7 +11,7 @@ import (
 
 	"dbdb/cmd/dbdb/dbdbtest"
 	"dbdb/httpapi"
-	"dbdb/kvstore/cluster"
+	"dbdb/kvstore/api"
 	"dbdb/raft"
 	"dbdb/tests/testkit/apitest"
 
@@ -90,4 +90,4 @@ func (n node) marker(index string) string {
 	return fmt.Sprintf(`{"index":%s,"since":"%.8s-%[1]s"}`+"\n", index, n.Status().Cluster)
 }
 
-func quote(s string) string { return strings.TrimSpace(string(cluster.JSON(s))) }
+func quote(s string) string { return strings.TrimSpace(string(api.JSON(s))) }

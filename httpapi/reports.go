@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
 
 	"golang.org/x/sync/semaphore"
@@ -44,7 +45,7 @@ func (r *reports) begin(ctx context.Context, c *cluster.Server) ([]byte, error) 
 			time.Sleep(reportInterval - time.Since(r.builtAt))
 		}
 		r.begun.Add(1)
-		r.latest = cluster.JSON(c.Report())
+		r.latest = api.JSON(c.Report())
 		r.builtAt = time.Now()
 	}
 	r.sending.Add(1)

@@ -12,7 +12,7 @@ import (
 
 	"dbdb/kvstore"
 	"dbdb/kvstore/api"
-	"dbdb/kvstore/cluster"
+	"dbdb/kvstore/usertext"
 )
 
 // This file reads a request's query and its body.
@@ -44,7 +44,7 @@ func parseQuery(raw string, known ...string) (map[string]string, error) {
 			return nil, err
 		}
 		if !slices.Contains(known, name) {
-			return nil, api.InvalidQuery.Because("unknown query parameter %q", cluster.Shorten(name))
+			return nil, api.InvalidQuery.Because("unknown query parameter %q", usertext.Shorten(name))
 		}
 		if _, twice := params[name]; twice {
 			return nil, api.InvalidQuery.Because("duplicate query parameter %q", name)
@@ -55,7 +55,7 @@ func parseQuery(raw string, known ...string) (map[string]string, error) {
 		value, given := params[name]
 		allowed := choices[name]
 		if given && allowed != nil && !slices.Contains(allowed, value) {
-			return nil, api.InvalidQuery.Because("%s=%s: use %s", name, cluster.Shorten(value), strings.Join(allowed, " or "))
+			return nil, api.InvalidQuery.Because("%s=%s: use %s", name, usertext.Shorten(value), strings.Join(allowed, " or "))
 		}
 	}
 	return params, nil

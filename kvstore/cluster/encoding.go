@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"bytes"
 	"encoding/binary"
 	"encoding/json"
 	"net/http"
@@ -76,20 +75,4 @@ func cutUvarint(b []byte) (n uint64, rest []byte, ok bool) {
 		return 0, b, false
 	}
 	return n, b[size:], true
-}
-
-// JSON encodes the body of a request or a response, as one line. It panics if v cannot be encoded.
-func JSON(v any) []byte {
-	var body bytes.Buffer
-	encoder := json.NewEncoder(&body)
-	encoder.SetEscapeHTML(false) // keeps <, > and & readable in a terminal
-	if err := encoder.Encode(v); err != nil {
-		panic(err)
-	}
-	line := body.Bytes()
-	// Python also splits lines at U+0085, the only line break that encoding/json does not escape.
-	if bytes.ContainsRune(line, '\u0085') {
-		return bytes.ReplaceAll(line, []byte("\u0085"), []byte(`\u0085`))
-	}
-	return line
 }

@@ -32,7 +32,7 @@ func (s *Server) transferLeadership(ctx context.Context, to string) ([]byte, err
 		case err != nil:
 			return nil, err
 		case target.ID == info.ID:
-			return JSON(api.TransferReply{Leader: info.Name}), nil
+			return api.JSON(api.TransferReply{Leader: info.Name}), nil
 		case target.Role != raft.Voter:
 			return nil, api.NotAVoter.Because("%s is a learner: it can lead once it has caught up and become a voter", target.Name())
 		}
@@ -52,5 +52,5 @@ func (s *Server) transferLeadership(ctx context.Context, to string) ([]byte, err
 	if target.ID != "" && leader != target.ID {
 		return nil, api.OtherLeader.Because("the leader is now %s, not %s", leader.Name(), target.Name())
 	}
-	return JSON(api.TransferReply{Leader: leader.Name()}), nil
+	return api.JSON(api.TransferReply{Leader: leader.Name()}), nil
 }

@@ -34,6 +34,15 @@ func Escape(text string) string {
 	return escaped.String()
 }
 
+// Shorten truncates a client's input, so that an error message can quote it.
+func Shorten(s string) string {
+	const maxBytes = 64
+	if len(s) <= maxBytes {
+		return s
+	}
+	return strings.ToValidUTF8(s[:maxBytes], "") + "…"
+}
+
 // ShellQuote returns text as one argument of a command that a message suggests. A plain word stays as it is.
 func ShellQuote(text string) string {
 	isPlain := !strings.ContainsFunc(text, isSpecialInShell) && !strings.HasPrefix(text, "=") // zsh expands =name.

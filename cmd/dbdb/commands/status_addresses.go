@@ -9,7 +9,6 @@ import (
 
 	dbdb "dbdb/httpapi/client"
 	"dbdb/kvstore/api"
-	"dbdb/kvstore/cluster"
 )
 
 // This file lets dbdb status check every address of --http. A cluster's report covers only its members, so it would
@@ -61,7 +60,7 @@ func (r *report) addOutsiders(addresses []addressState) {
 			outsiders += a.addr + " has halted. "
 			reasons += "\n" + a.halted + "."
 		case isForeign:
-			outsiders += fmt.Sprintf("%s belongs to another cluster, %s. ", a.addr, cluster.ShortCluster(a.cluster))
+			outsiders += fmt.Sprintf("%s belongs to another cluster, %s. ", a.addr, api.ShortCluster(a.cluster))
 		}
 	}
 	if outsiders == "" {
@@ -69,7 +68,7 @@ func (r *report) addOutsiders(addresses []addressState) {
 	}
 	text := fmt.Sprintf("%s%s reports: %s%s", outsiders, r.Node, r.reply.Summary.Text, reasons)
 	r.reply.Summary = api.Summary{Level: "bad", Text: text}
-	r.Body = cluster.JSON(r.reply)
+	r.Body = api.JSON(r.reply)
 }
 
 // withOutsiders explains why there is no report, if a node that has halted or belongs to another cluster may have

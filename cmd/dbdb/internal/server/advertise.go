@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"dbdb/kvstore/cluster"
+	"dbdb/kvstore/hostport"
 )
 
 // This file chooses the host under which other nodes reach this node. That is --advertise-host, or else
@@ -48,7 +48,7 @@ func (s *server) mayAdvertise(addr string) bool {
 func (s *server) noteListedAddress(addr string) {
 	host, _, _ := net.SplitHostPort(addr)
 	known := s.listedHost.Load()
-	isBetter := known == nil || (cluster.IsLoopback(*known) && !cluster.IsLoopback(host))
+	isBetter := known == nil || (hostport.IsLoopback(*known) && !hostport.IsLoopback(host))
 	if isBetter && s.mayAdvertise(addr) && !net.ParseIP(host).IsUnspecified() {
 		s.listedHost.Store(&host)
 	}
@@ -58,8 +58,8 @@ func (s *server) noteListedAddress(addr string) {
 // the cluster is elsewhere. For local, see advertised.
 func (s *server) advertisedHost(local string) (string, error) {
 	listed := s.listedHost.Load()
-	isRemote := local != "" && !cluster.IsLoopback(local)
-	if listed == nil || (cluster.IsLoopback(*listed) && isRemote) {
+	isRemote := local != "" && !hostport.IsLoopback(local)
+	if listed == nil || (hostport.IsLoopback(*listed) && isRemote) {
 		return advertised(s.cfg, local)
 	}
 	return *listed, nil
@@ -73,11 +73,11 @@ func advertised(cfg Config, local string) (string, error) {
 	case cfg.AdvertiseHost != "":
 		return cfg.AdvertiseHost, nil
 	case ip != nil && ip.IsUnspecified():
-		if local == "" || cluster.IsLoopback(local) {
+		if local == "" || hostport.IsLoopback(local) {
 			return "localhost", nil
 		}
 		return local, nil
-	case cluster.IsLoopback(cfg.Bind) && local != "" && !cluster.IsLoopback(local):
+	case hostport.IsLoopback(cfg.Bind) && local != "" && !hostport.IsLoopback(local):
 		// This node would become a member that the other members cannot reach.
 		return "", errorf(ErrConfig, "%s listens on %s only, where the cluster cannot reach it: start it with --bind 0.0.0.0, or set --advertise-host to a host that forwards to it", cfg.NodeID, cfg.Bind)
 	}

@@ -6,7 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"dbdb/kvstore/cluster"
+	"dbdb/kvstore/api"
+	"dbdb/kvstore/hostport"
 	"dbdb/kvstore/usertext"
 	"dbdb/raft"
 )
@@ -25,7 +26,7 @@ func (s *server) logStart() {
 		}
 		next = fmt.Sprintf("%s --node-id %s --raft-port %d --http-port %d --join %s%s", program, nextName(s.cfg.NodeID),
 			s.cfg.RaftPort+step, s.cfg.HTTPPort+step, usertext.ShellQuote(hostPort(host, s.cfg.HTTPPort)), s.cfg.NodeFlags)
-		if !cluster.IsLoopback(s.cfg.Bind) {
+		if !hostport.IsLoopback(s.cfg.Bind) {
 			next += " --bind 0.0.0.0"
 		}
 		if len(s.cfg.MissingSecrets()) > 0 {
@@ -56,5 +57,5 @@ func (s *server) logRestart(id string, self raft.NodeID, restored raft.Restored)
 	case len(s.cfg.Join) > 0:
 		ignored = "; --join ignored"
 	}
-	s.log.Info(fmt.Sprintf("%s cluster %s (term %d, voters: %d)%s", relation, cluster.ShortCluster(id), restored.Term, c.Voters(), ignored))
+	s.log.Info(fmt.Sprintf("%s cluster %s (term %d, voters: %d)%s", relation, api.ShortCluster(id), restored.Term, c.Voters(), ignored))
 }

@@ -1,0 +1,24 @@
+package hostport
+
+import (
+	"strings"
+	"testing"
+
+	"dbdb/raft"
+
+	"github.com/stretchr/testify/require"
+)
+
+// A valid address must fit into a configuration, which every member has to decode.
+func FuzzValidate(f *testing.F) {
+	f.Add("localhost:2221")
+	f.Add("[::1%lo]:1")
+	f.Add("localhost:" + strings.Repeat("0", 300) + "1")
+	f.Fuzz(func(t *testing.T, addr string) {
+		if Validate(addr) == nil {
+			c := raft.Configuration{Members: []raft.Member{{ID: "n1", Role: raft.Voter, RaftAddr: addr, HTTPAddr: addr}}}
+			_, err := raft.DecodeConfiguration(c.Encode())
+			require.NoError(t, err)
+		}
+	})
+}
