@@ -297,7 +297,7 @@ func decodeOperation(data []byte) (o Operation, rest []byte, err error) {
 	return o, data[end:], nil
 }
 
-// decodeFormat1 decodes a command that an old release wrote. Such a command holds a single
+// decodeFormat1 decodes a command of format 1, which stored logs may still have. Such a command holds a single
 // operation: the format byte, the op byte, the key's length in two bytes, the key and the value.
 func decodeFormat1(data []byte) (Operation, error) {
 	const headerBytes = 1 + 1 + 2

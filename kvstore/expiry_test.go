@@ -49,7 +49,7 @@ func TestKeyIsDeletedAfterItsTTL(t *testing.T) {
 	leader.commitProposals()
 	assert.False(t, leader.hasKey("x"))
 	assert.True(t, leader.hasKey("permanent"))
-	changes, _, _, _ := leader.Changes(lastWrite)
+	changes, _, _, _ := leader.SharedChanges(lastWrite)
 	assert.Equal(t, []Change{{Entry: Entry{Key: "x", Index: lastWrite + 1}, Deleted: true}}, changes)
 }
 

@@ -86,9 +86,8 @@ func (s *Server) LeaveQueue(ctx context.Context, key, waiter string) error {
 	return err
 }
 
-// requireQueues returns an error if the cluster version is too old for lock queues. The leader may
-// then run a release that lacks the procedure pollQueue. Lock queues have no version constant of
-// their own, because they need the same cluster version as idempotency keys.
+// requireQueues returns an error if the cluster version is too old for lock queues. They have no
+// version constant of their own, because they came with the same cluster version as idempotency keys.
 func (s *Server) requireQueues(ctx context.Context) error {
 	supported, err := s.HasVersion(ctx, kvstore.IdempotencyVersion)
 	if err == nil && !supported {
