@@ -95,11 +95,11 @@ func (l countingListener) Accept() (net.Conn, error) {
 }
 
 func BenchmarkDecodeAppendEntries(b *testing.B) {
-	data := EncodeAppendEntriesArgs(nil, sampleAppend())
+	data := Encode(nil, sampleAppend())
 
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := DecodeAppendEntriesArgs(data); err != nil {
+		if _, err := Decode[raft.AppendEntriesArgs](data); err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -111,6 +111,6 @@ func BenchmarkEncodeAppendEntries(b *testing.B) {
 
 	b.ReportAllocs()
 	for b.Loop() {
-		buf = EncodeAppendEntriesArgs(buf[:0], args)
+		buf = Encode(buf[:0], args)
 	}
 }

@@ -162,7 +162,7 @@ func TestClientClosesAConnectionWithTooManyMissingReplies(t *testing.T) {
 // replyOnlyToTimeoutNow serves one connection. Unlike a real Server, it has no limit on missing replies.
 func replyOnlyToTimeoutNow(t *testing.T, network *testNetwork) {
 	conn := network.acceptHandshake(t)
-	reply := EncodeTimeoutNowReply(nil, raft.TimeoutNowReply{Term: 1})
+	reply := Encode(nil, raft.TimeoutNowReply{Term: 1})
 	for {
 		request, err := conn.readFrame()
 		if err != nil {

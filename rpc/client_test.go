@@ -153,8 +153,8 @@ func TestOversizedRequestFailsWithoutEndingTheConnection(t *testing.T) {
 }
 
 func TestMalformedReplyEndsTheConnectionAndTheCall(t *testing.T) {
-	voteReply := EncodeRequestVoteReply(nil, raft.RequestVoteReply{Term: 1})
-	replyWithoutTerm := EncodeAppendEntriesReply(nil, raft.AppendEntriesReply{})
+	voteReply := Encode(nil, raft.RequestVoteReply{Term: 1})
+	replyWithoutTerm := Encode(nil, raft.AppendEntriesReply{})
 	replies := map[string]struct {
 		kind    frameKind
 		payload []byte

@@ -81,12 +81,12 @@ func checkHandshakeMessage(t *testing.T, data []byte) {
 	}
 	consumed := data[:envelopeHeaderBytes+len(payload)+crcBytes]
 
-	asWelcome, err := decode[welcome](payload)
+	asWelcome, err := Decode[welcome](payload)
 	if err == nil {
 		requireSameOrShorter(t, consumed, asWelcome.encode(version))
 	}
 
-	asHello, err := decode[hello](payload)
+	asHello, err := Decode[hello](payload)
 	if err != nil {
 		return
 	}

@@ -38,27 +38,27 @@ type Handler interface {
 type service struct{ conn *serverConn }
 
 func (s service) RequestVote(a *raft.RequestVoteArgs, _ *struct{}) error {
-	s.conn.server.handler.RequestVote(*a, replyFunc(s.conn, EncodeRequestVoteReply))
+	s.conn.server.handler.RequestVote(*a, replyFunc(s.conn, Encode[raft.RequestVoteReply]))
 	return nil
 }
 
 func (s service) AppendEntries(a *raft.AppendEntriesArgs, _ *struct{}) error {
-	s.conn.server.handler.AppendEntries(*a, replyFunc(s.conn, EncodeAppendEntriesReply))
+	s.conn.server.handler.AppendEntries(*a, replyFunc(s.conn, Encode[raft.AppendEntriesReply]))
 	return nil
 }
 
 func (s service) InstallSnapshot(a *raft.InstallSnapshotArgs, _ *struct{}) error {
-	s.conn.server.handler.InstallSnapshot(*a, replyFunc(s.conn, EncodeInstallSnapshotReply))
+	s.conn.server.handler.InstallSnapshot(*a, replyFunc(s.conn, Encode[raft.InstallSnapshotReply]))
 	return nil
 }
 
 func (s service) TimeoutNow(a *raft.TimeoutNowArgs, _ *struct{}) error {
-	s.conn.server.handler.TimeoutNow(*a, replyFunc(s.conn, EncodeTimeoutNowReply))
+	s.conn.server.handler.TimeoutNow(*a, replyFunc(s.conn, Encode[raft.TimeoutNowReply]))
 	return nil
 }
 
 func (s service) ReadIndex(a *raft.ReadIndexArgs, _ *struct{}) error {
-	s.conn.server.handler.ReadIndex(*a, replyFunc(s.conn, EncodeReadIndexReply))
+	s.conn.server.handler.ReadIndex(*a, replyFunc(s.conn, Encode[raft.ReadIndexReply]))
 	return nil
 }
 

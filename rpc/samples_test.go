@@ -74,9 +74,9 @@ func encodeFrame(t testing.TB, kind frameKind, seq uint64, payload []byte) []byt
 }
 
 func heartbeatFrame(t testing.TB, seq uint64) []byte {
-	return encodeFrame(t, kindAppendEntriesArgs, seq, EncodeAppendEntriesArgs(nil, heartbeat()))
+	return encodeFrame(t, kindAppendEntriesArgs, seq, Encode(nil, heartbeat()))
 }
 
 func largestChunkFrame(t testing.TB) []byte {
-	return encodeFrame(t, kindInstallSnapshotArgs, anySeq, EncodeInstallSnapshotArgs(nil, largestChunk()))
+	return encodeFrame(t, kindInstallSnapshotArgs, anySeq, Encode(nil, largestChunk()))
 }

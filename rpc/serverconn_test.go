@@ -47,8 +47,8 @@ func TestInvalidRequestNeverReachesTheHandler(t *testing.T) {
 	fromNode3 := raft.AppendEntriesArgs{Term: 1, LeaderID: node3}
 	payloads := map[string][]byte{
 		"garbage":                  []byte("garbage"),
-		"a gap before the entries": EncodeAppendEntriesArgs(nil, withGap),
-		"another server's request": EncodeAppendEntriesArgs(nil, fromNode3),
+		"a gap before the entries": Encode(nil, withGap),
+		"another server's request": Encode(nil, fromNode3),
 	}
 	for name, payload := range payloads {
 		t.Run(name, func(t *testing.T) {
@@ -151,7 +151,7 @@ func TestRepliesThatBecomeReadyTogetherAreAllSent(t *testing.T) {
 		network := newNetworkWithServer(t, stubHandler{onAppendEntries: hold})
 		conn := network.handshakeAs(t, node1, forRaft)
 		for seq := range uint64(requests) {
-			payload := EncodeAppendEntriesArgs(nil, raft.AppendEntriesArgs{Term: termOf(seq), LeaderID: node1})
+			payload := Encode(nil, raft.AppendEntriesArgs{Term: termOf(seq), LeaderID: node1})
 			conn.mustWrite(encodeFrame(t, kindAppendEntriesArgs, seq, payload))
 		}
 		synctest.Wait()
@@ -163,7 +163,7 @@ func TestRepliesThatBecomeReadyTogetherAreAllSent(t *testing.T) {
 		answered := map[uint64]bool{}
 		for range requests {
 			received := conn.requireFrame(kindAppendEntriesReply)
-			reply, err := DecodeAppendEntriesReply(received.payload)
+			reply, err := Decode[raft.AppendEntriesReply](received.payload)
 			require.NoError(t, err)
 			assert.Equal(t, termOf(received.seq), reply.Term)
 			answered[received.seq] = true

@@ -175,27 +175,27 @@ func (s *fuzzServer) deliverRequest(kind byte, message []byte) {
 	const ownID = "n1"
 	switch kind {
 	case stepRequestVote:
-		args, err := rpc.DecodeRequestVoteArgs(message)
+		args, err := rpc.Decode[raft.RequestVoteArgs](message)
 		if err == nil && args.CandidateID != ownID {
 			s.RequestVote(args, func(raft.RequestVoteReply) {})
 		}
 	case stepAppendEntries:
-		args, err := rpc.DecodeAppendEntriesArgs(message)
+		args, err := rpc.Decode[raft.AppendEntriesArgs](message)
 		if err == nil && args.LeaderID != ownID {
 			s.AppendEntries(args, func(raft.AppendEntriesReply) {})
 		}
 	case stepInstallSnapshot:
-		args, err := rpc.DecodeInstallSnapshotArgs(message)
+		args, err := rpc.Decode[raft.InstallSnapshotArgs](message)
 		if err == nil && args.LeaderID != ownID {
 			s.InstallSnapshot(args, func(raft.InstallSnapshotReply) {})
 		}
 	case stepTimeoutNow:
-		args, err := rpc.DecodeTimeoutNowArgs(message)
+		args, err := rpc.Decode[raft.TimeoutNowArgs](message)
 		if err == nil && args.LeaderID != ownID {
 			s.TimeoutNow(args, func(raft.TimeoutNowReply) {})
 		}
 	case stepReadIndex:
-		args, err := rpc.DecodeReadIndexArgs(message)
+		args, err := rpc.Decode[raft.ReadIndexArgs](message)
 		if err == nil && args.From != ownID {
 			s.ReadIndex(args, func(raft.ReadIndexReply) {})
 		}
@@ -207,27 +207,27 @@ func (s *fuzzServer) deliverReply(kind byte, message []byte) {
 	calls := s.transport
 	switch kind {
 	case stepRequestVoteReply:
-		reply, err := rpc.DecodeRequestVoteReply(message)
+		reply, err := rpc.Decode[raft.RequestVoteReply](message)
 		if err == nil && len(calls.votes) > 0 {
 			takeOldest(&calls.votes).done(reply, nil)
 		}
 	case stepAppendEntriesReply:
-		reply, err := rpc.DecodeAppendEntriesReply(message)
+		reply, err := rpc.Decode[raft.AppendEntriesReply](message)
 		if err == nil && len(calls.appends) > 0 {
 			takeOldest(&calls.appends).done(reply, nil)
 		}
 	case stepInstallSnapshotReply:
-		reply, err := rpc.DecodeInstallSnapshotReply(message)
+		reply, err := rpc.Decode[raft.InstallSnapshotReply](message)
 		if err == nil && len(calls.chunks) > 0 {
 			takeOldest(&calls.chunks).done(reply, nil)
 		}
 	case stepTimeoutNowReply:
-		reply, err := rpc.DecodeTimeoutNowReply(message)
+		reply, err := rpc.Decode[raft.TimeoutNowReply](message)
 		if err == nil && len(calls.timeoutNows) > 0 {
 			takeOldest(&calls.timeoutNows).done(reply, nil)
 		}
 	case stepReadIndexReply:
-		reply, err := rpc.DecodeReadIndexReply(message)
+		reply, err := rpc.Decode[raft.ReadIndexReply](message)
 		if err == nil && len(calls.readIndexes) > 0 {
 			takeOldest(&calls.readIndexes).done(reply, nil)
 		}

@@ -18,11 +18,10 @@ var (
 
 // outgoingCall is one RPC with a request of type A and a reply of type R. It ends exactly once, with
 // the first reply or with an error, unless the caller's process ends first.
-type outgoingCall[A, R any] struct {
+type outgoingCall[A, R rpc.Message] struct {
 	from, to       *node
 	generation     uint64 // the caller's generation, which tells whether the caller has restarted
 	kind           messageKind
-	codec          codec[A, R]
 	done           func(R, error)          // the caller's callback, or nil once the call has ended
 	serve          func(*node, A, func(R)) // the receiver's handler
 	fromFaultPhase bool                    // whether the call began in the fault phase
@@ -33,8 +32,8 @@ type outgoingCall[A, R any] struct {
 // call starts an RPC. serve runs on the receiver whenever the request arrives, and done runs on the
 // caller when the RPC ends. The request is encoded once and decoded each time that it arrives, so two
 // servers never share memory.
-func call[A, R any](
-	from *node, to raft.NodeID, kind messageKind, codec codec[A, R], args A,
+func call[A, R rpc.Message](
+	from *node, to raft.NodeID, kind messageKind, args A,
 	done func(R, error), serve func(*node, A, func(R)),
 ) {
 	w := from.w
@@ -43,12 +42,11 @@ func call[A, R any](
 		to:             w.network.dial(from, to),
 		generation:     from.generation,
 		kind:           kind,
-		codec:          codec,
 		done:           done,
 		serve:          serve,
 		fromFaultPhase: !w.faultsEnded,
 	}
-	packet := codec.encodeArgs(nil, args)
+	packet := rpc.Encode(nil, args)
 	from.requestsSent++
 	w.hashMessage("sends to", kind, from, o.to, packet)
 	if w.options.All {
@@ -104,7 +102,7 @@ func (o *outgoingCall[A, R]) arrive(packet []byte) {
 	if o.kind == readIndex {
 		w.network.readIndexRequests++
 	}
-	args, err := o.codec.decodeArgs(packet)
+	args, err := rpc.Decode[A](packet)
 	if err != nil {
 		fail(codecRoundTrip, "the %s from %v does not decode: %v", messageNames[o.kind], o.from, err)
 	}
@@ -133,7 +131,7 @@ func (o *outgoingCall[A, R]) arrive(packet []byte) {
 // reply sends the receiver's reply back to the caller.
 func (o *outgoingCall[A, R]) reply(args A, rep R) {
 	w := o.from.w
-	packet := o.codec.encodeReply(nil, rep)
+	packet := rpc.Encode(nil, rep)
 	w.hashMessage("replies to", o.kind, o.to, o.from, packet)
 	if w.options.All {
 		w.printf("%v", describeReply(o.to, o.from, args, rep).event(Sent))
@@ -196,7 +194,7 @@ func (o *outgoingCall[A, R]) finish(traceLabel string, err error, packet []byte)
 	}
 	var rep R
 	if err == nil {
-		rep, err = o.codec.decodeReply(packet)
+		rep, err = rpc.Decode[R](packet)
 		if err != nil {
 			fail(codecRoundTrip, "a reply from %v does not decode: %v", o.to, err)
 		}
@@ -206,35 +204,3 @@ func (o *outgoingCall[A, R]) finish(traceLabel string, err error, packet []byte)
 	o.done = nil
 	o.from.handleInput(func() { done(rep, err) })
 }
-
-// codec encodes and decodes the request and the reply of one RPC. It uses package rpc, as the real
-// transport does.
-type codec[A, R any] struct {
-	encodeArgs  func([]byte, A) []byte
-	decodeArgs  func([]byte) (A, error)
-	encodeReply func([]byte, R) []byte
-	decodeReply func([]byte) (R, error)
-}
-
-var (
-	voteCodec = codec[raft.RequestVoteArgs, raft.RequestVoteReply]{
-		rpc.EncodeRequestVoteArgs, rpc.DecodeRequestVoteArgs,
-		rpc.EncodeRequestVoteReply, rpc.DecodeRequestVoteReply,
-	}
-	appendCodec = codec[raft.AppendEntriesArgs, raft.AppendEntriesReply]{
-		rpc.EncodeAppendEntriesArgs, rpc.DecodeAppendEntriesArgs,
-		rpc.EncodeAppendEntriesReply, rpc.DecodeAppendEntriesReply,
-	}
-	snapshotCodec = codec[raft.InstallSnapshotArgs, raft.InstallSnapshotReply]{
-		rpc.EncodeInstallSnapshotArgs, rpc.DecodeInstallSnapshotArgs,
-		rpc.EncodeInstallSnapshotReply, rpc.DecodeInstallSnapshotReply,
-	}
-	transferCodec = codec[raft.TimeoutNowArgs, raft.TimeoutNowReply]{
-		rpc.EncodeTimeoutNowArgs, rpc.DecodeTimeoutNowArgs,
-		rpc.EncodeTimeoutNowReply, rpc.DecodeTimeoutNowReply,
-	}
-	readCodec = codec[raft.ReadIndexArgs, raft.ReadIndexReply]{
-		rpc.EncodeReadIndexArgs, rpc.DecodeReadIndexArgs,
-		rpc.EncodeReadIndexReply, rpc.DecodeReadIndexReply,
-	}
-)

@@ -56,16 +56,16 @@ func (m *message) encode(rename renaming) []byte {
 	case m.call.RequestVote != nil:
 		request := *m.call.RequestVote
 		request.CandidateID = rename(request.CandidateID)
-		b = rpc.EncodeRequestVoteArgs(append(b, 'v'), request)
-		return rpc.EncodeRequestVoteReply(b, m.voteReply)
+		b = rpc.Encode(append(b, 'v'), request)
+		return rpc.Encode(b, m.voteReply)
 	case m.call.AppendEntries != nil:
 		request := *m.call.AppendEntries
 		request.LeaderID = rename(request.LeaderID)
-		b = rpc.EncodeAppendEntriesArgs(append(b, 'a'), request)
-		return rpc.EncodeAppendEntriesReply(b, m.appendReply)
+		b = rpc.Encode(append(b, 'a'), request)
+		return rpc.Encode(b, m.appendReply)
 	}
 	// The only other request is TimeoutNow, whose reply the model omits.
-	return rpc.EncodeTimeoutNowArgs(append(b, 't'), *m.call.TimeoutNow)
+	return rpc.Encode(append(b, 't'), *m.call.TimeoutNow)
 }
 
 func appendFlag(b []byte, isSet bool) []byte {
