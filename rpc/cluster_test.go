@@ -121,9 +121,8 @@ func (c *testCluster) startNode(i int, members []raft.Member, network *routedNet
 	disk := &slowDisk{}
 	require.NoError(c.t, disk.Save(raft.Bootstrap(members...)))
 	client := NewClient(identity(id), Options{
-		Logger:      discardLogger,
-		SyncTimeout: 4 * time.Second, // The dbdb binary uses the same timeout.
-		Dial:        func(ctx context.Context, addr string) (net.Conn, error) { return network.dial(ctx, i, addr) },
+		Logger: discardLogger,
+		Dial:   func(ctx context.Context, addr string) (net.Conn, error) { return network.dial(ctx, i, addr) },
 	})
 	raftNode, err := node.Open(node.Config{
 		Raft: raft.Config{
