@@ -1,6 +1,6 @@
 // Package secretfile reads the files that hold tokens, keys and certificates, for nodes and for clients.
 //
-// The package serves dbdb's other packages, and promises nothing to other programs.
+// This package is dbdb's own, and promises nothing to other programs.
 package secretfile
 
 import (
