@@ -80,6 +80,7 @@ func TestIncompleteOrDamagedFilesAreNotWhole(t *testing.T) {
 		{with(`"value":"1","index":10`), `"a" has no index from 1 to 9`},
 		{with(`"value":1,"index":1`), `line 1: "value" must be a JSON string`},
 		{with(`"value":"\ud800","index":1`), "surrogate"},
+		{with(`"value":"1","index":1,"expires":5`), `line 1: the field "expires" is unknown`},
 		{with(`"base64":"?","index":1`), "base64"},
 		{with(`"value":"1","base64":"MQ==","index":1`), "either"},
 		{with(`"value":"1","index":1,"ttl":86401`), `"ttl" must be`},

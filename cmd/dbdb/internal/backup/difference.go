@@ -19,8 +19,8 @@ type Condition struct {
 	Index   uint64 // 0 if the key did not exist
 }
 
-// difference has the fields of a line of dbdb diff. They stay undecoded at first, because a hand-written line may use
-// the same names for anything.
+// difference has the fields of a line of dbdb diff. They stay undecoded at first, so that another line that uses
+// one of these names is rejected for its unknown field, and not as a damaged line of dbdb diff.
 type difference struct {
 	Backup  json.RawMessage
 	Current json.RawMessage

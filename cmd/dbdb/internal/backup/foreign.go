@@ -13,8 +13,8 @@ import (
 const (
 	eachObject = `[.] | flatten[] | with_entries(.key |= ascii_downcase)`
 	fromConsul = `if .flags then {key, base64: (.value // "")} else . end`
-	// A lease becomes a TTL, so that import skips the key and reports it.
-	fromEtcd = `if .key then . else .kvs[]? | {key: (.key | @base64d), base64: (.value // ""), ttl: .lease} end`
+	// An entry may be inside "kvs" or stand alone. A lease becomes a TTL, so that import skips the key and reports it.
+	fromEtcd = `if .key and (.mod_revision | not) then . else (.kvs[]?, select(.key)) | {key: (.key | @base64d), base64: (.value // ""), ttl: .lease} end`
 )
 
 // checkForeign rejects the exports of other stores, which would be stored still base64-encoded.
@@ -23,13 +23,13 @@ func (o *object) checkForeign(inArray bool) error {
 	switch {
 	case o.isFromConsul(inArray):
 		return fmt.Errorf(advice, "consul kv export or Consul's HTTP API", eachObject, fromConsul)
-	case o.KVs != nil && o.Key == nil:
+	case o.KVs != nil && o.Key == nil, o.ModRevision != nil && o.Key != nil:
 		return fmt.Errorf(advice, "etcdctl get -w json", eachObject, fromEtcd)
 	}
 	return nil
 }
 
-// isFromConsul tells an entry of Consul from a hand-written line that happens to have flags.
+// isFromConsul tells an entry of Consul from another line that happens to have flags, which the conversion would garble.
 func (o *object) isFromConsul(inArray bool) bool {
 	hasFlags := o.Flags != nil && json.Unmarshal(o.Flags, new(json.Number)) == nil // Other tools may write 0.0 or "0".
 	if !hasFlags || o.Key == nil || o.Index != nil || o.Base64 != nil {
@@ -40,5 +40,5 @@ func (o *object) isFromConsul(inArray bool) bool {
 		return o.hasNullValue
 	}
 	// Plain words such as "true" are base64 too. Outside Consul's array, the value must also decode to text.
-	return inArray || (len(decoded) > 0 && utf8.Valid(decoded))
+	return inArray || utf8.Valid(decoded)
 }

@@ -27,22 +27,32 @@ func (l Line) HasTTL() bool { return l.ttl != nil && string(l.ttl) != "0" && str
 
 // RawEntry is passed to the node undecoded: the node rejects malformed strings, which encoding/json would alter.
 type RawEntry struct {
-	Key    json.RawMessage `json:"key,omitempty"`
-	Value  json.RawMessage `json:"value,omitempty"`
-	Base64 json.RawMessage `json:"base64,omitempty"`
+	Key    json.RawMessage
+	Value  json.RawMessage
+	Base64 json.RawMessage
 }
 
 func (e RawEntry) hasValue() bool { return e.Value != nil || e.Base64 != nil }
 
 // Operation returns an operation of POST /apply, which has the given fields and then the entry's fields.
+// These are valid JSON already, and json.Marshal would scan them again.
 func (e RawEntry) Operation(fields string) []byte {
-	encoded, _ := json.Marshal(e) // Marshal cannot fail, because the entry comes from valid JSON.
-	return append([]byte("{"+fields+","), encoded[1:]...)
+	operation := fmt.Appendf(nil, `{%s,"key":%s`, fields, []byte(e.Key))
+	if e.Value != nil {
+		operation = append(operation, `,"value":`...)
+		operation = append(operation, e.Value...)
+	}
+	if e.Base64 != nil {
+		operation = append(operation, `,"base64":`...)
+		operation = append(operation, e.Base64...)
+	}
+	return append(operation, '}')
 }
 
 // Reader reads the keys of a file, and remembers its marker.
 type Reader struct {
 	values *valueReader
+	fields fieldChecker
 	last   object // the last line; reusing it halves the garbage of a large file
 
 	hasKeys  bool
@@ -76,13 +86,25 @@ func (r *Reader) Next() (Line, error) {
 		if !o.isMarker() {
 			r.hasKeys = true
 			r.isExport = r.isExport || o.Index != nil
-			return o.line(r.values.line)
+			return r.keyLine(o)
 		}
 		r.markers++
 		if !o.More {
 			r.marker = new(o.Marker)
 		}
 	}
+}
+
+// keyLine returns the last object as a Line, unless a part of that object would be ignored.
+func (r *Reader) keyLine(o *object) (Line, error) {
+	line, err := o.line(r.values.line)
+	if err != nil {
+		return Line{}, err
+	}
+	if err := r.fields.checkLine(o, r.values.text); err != nil {
+		return Line{}, fmt.Errorf("line %d: %w", line.Number, err)
+	}
+	return line, nil
 }
 
 // LineNumber returns the number of the last line that was read.
@@ -125,6 +147,8 @@ type object struct {
 
 	Flags json.RawMessage // identifies an entry of Consul
 	KVs   json.RawMessage // identifies etcdctl get -w json
+	// ModRevision identifies an entry of etcd that was taken out of KVs.
+	ModRevision json.RawMessage `json:"mod_revision"`
 
 	hasNullValue bool // Consul's HTTP API writes null for folders and empty values
 }
@@ -134,7 +158,7 @@ type object struct {
 func (o *object) dropNulls() (hasContent bool) {
 	nullKey := string(o.Key) == "null"
 	o.hasNullValue = string(o.Value) == "null"
-	for _, field := range []*json.RawMessage{&o.Key, &o.Value, &o.Base64, &o.TTL, &o.Flags, &o.KVs} {
+	for _, field := range []*json.RawMessage{&o.Key, &o.Value, &o.Base64, &o.TTL, &o.Flags, &o.KVs, &o.ModRevision} {
 		if string(*field) == "null" {
 			*field = nil
 		}
@@ -142,7 +166,7 @@ func (o *object) dropNulls() (hasContent bool) {
 	return !nullKey || o.hasValue() || o.Since != ""
 }
 
-func (o *object) isMarker() bool { return o.Since != "" && o.Key == nil }
+func (o *object) isMarker() bool { return o.Since != "" && o.Key == nil && !o.hasValue() }
 
 // line checks that the object is a key with a value.
 func (o *object) line(number int) (Line, error) {
