@@ -169,6 +169,20 @@ func TestTokenWithALineBreakIsRejectedAtOnce(t *testing.T) {
 	})
 }
 
+// HTTP would drop the # and all that follows, so the request would delete another key.
+func TestPathWithAnUnescapedHashIsRejected(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(newNode(t))
+		set(t, c, "order", "kept")
+
+		_, err := c.Do(t.Context(), client.Request{Method: http.MethodDelete, Path: "/v1/kv/order#17"})
+
+		assert.ErrorIs(t, err, client.ErrRejected)
+		assert.ErrorContains(t, err, "%23")
+		assertValue(t, c, "order", "kept")
+	})
+}
+
 func TestTraceGetsAConnectionBeforeEachRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dial(newNode(t))
