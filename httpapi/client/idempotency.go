@@ -40,7 +40,7 @@ func outdatedPosition() *Error {
 }
 
 // writeKeys runs a write with an idempotency key and a position, which make it safe to repeat. It first checks that the
-// cluster deduplicates, because an old cluster would ignore the key.
+// cluster deduplicates, because a cluster below version 9 would ignore the key.
 func (c *Client) writeKeys(ctx context.Context, write call) (*attempt, error) {
 	// One permit covers both requests, so that the position does not age while the write waits for a permit.
 	ctx, free, err := c.takePermit(ctx, c.limiters.writes, &write)

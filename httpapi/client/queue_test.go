@@ -18,7 +18,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// This file tests how Lock waits for another holder: in the leader's queue, or with a watch if the cluster is too old.
+// This file tests how Lock waits for another holder: in the leader's queue, or with a watch below cluster version 9.
 //
 // The leader gives one waiter at a time its turn to create the lock's key, in the order of arrival. A waiter learns of
 // its turn through a long poll, which is a request that the node holds open.
@@ -208,11 +208,11 @@ func TestWaiterPollsIfItsRequestsMayNotWait(t *testing.T) {
 	})
 }
 
-// withoutQueues imitates a node of an older release, which has no lock queues.
+// withoutQueues imitates cluster version 8, which has no lock queues.
 func withoutQueues(next fault) fault {
 	return func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 		if r.URL.Path == "/v1/queue" {
-			respond(404, "not_found")(w, r, node)
+			respond(409, "other_version")(w, r, node)
 			return
 		}
 		next(w, r, node)
