@@ -37,8 +37,12 @@ func (s *Server) redirectable(handle handler) handler {
 		r.URL.RawQuery = strings.Join(pairs, "&")
 		if params["redirect"] == "1" {
 			sent, err := s.redirect(w, r)
-			if sent || err != nil {
+			if err != nil {
+				s.cluster.CountFailure(err)
 				return err
+			}
+			if sent {
+				return nil
 			}
 		}
 		return handle(w, r)

@@ -57,6 +57,11 @@ func (m *Metrics) Record(l *Latency, begin time.Time, err error) {
 		l.Add(time.Since(begin))
 		return
 	}
+	m.RecordFailure(err)
+}
+
+// RecordFailure counts a failed request.
+func (m *Metrics) RecordFailure(err error) {
 	m.recentFailures.Add(1)
 	if errors.Is(err, raft.ErrOutcomeUnknown) {
 		m.unknown.Inc()
