@@ -15,38 +15,36 @@ import (
 // This file redirects a client to the leader, if the client asks for a redirect. By default a follower
 // serves the request itself.
 
-// redirectable wraps a handler so that it accepts the redirect parameter. With redirect=1, a follower
+// redirectOrHandle serves a request that may have the redirect parameter. With redirect=1, a follower
 // responds with 307 and the leader's URL instead of calling the handler. The parameter is removed from
 // both that URL and the request that the handler sees.
-func (s *Server) redirectable(handle handler) handler {
-	return func(w http.ResponseWriter, r *http.Request) error {
-		pairs := strings.Split(r.URL.RawQuery, "&")
-		k := slices.IndexFunc(pairs, isRedirectParameter)
-		if k < 0 {
-			return handle(w, r)
-		}
-		params, err := parseQuery(pairs[k], "redirect")
-		if err != nil {
-			return err
-		}
-		if slices.ContainsFunc(pairs[k+1:], isRedirectParameter) {
-			return api.InvalidQuery.Because(`duplicate query parameter "redirect"`)
-		}
-		r = r.Clone(r.Context())
-		pairs = slices.Delete(pairs, k, k+1)
-		r.URL.RawQuery = strings.Join(pairs, "&")
-		if params["redirect"] == "1" {
-			sent, err := s.redirect(w, r)
-			if err != nil {
-				s.cluster.CountFailure(err)
-				return err
-			}
-			if sent {
-				return nil
-			}
-		}
+func (s *Server) redirectOrHandle(w http.ResponseWriter, r *http.Request, handle handler) error {
+	pairs := strings.Split(r.URL.RawQuery, "&")
+	k := slices.IndexFunc(pairs, isRedirectParameter)
+	if k < 0 {
 		return handle(w, r)
 	}
+	params, err := parseQuery(pairs[k], "redirect")
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(pairs[k+1:], isRedirectParameter) {
+		return api.InvalidQuery.Because(`duplicate query parameter "redirect"`)
+	}
+	r = r.Clone(r.Context())
+	pairs = slices.Delete(pairs, k, k+1)
+	r.URL.RawQuery = strings.Join(pairs, "&")
+	if params["redirect"] == "1" {
+		sent, err := s.redirect(w, r)
+		if err != nil {
+			s.cluster.CountFailure(err)
+			return err
+		}
+		if sent {
+			return nil
+		}
+	}
+	return handle(w, r)
 }
 
 func isRedirectParameter(pair string) bool {

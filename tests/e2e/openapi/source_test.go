@@ -57,7 +57,7 @@ func TestRoutesMatch(t *testing.T) {
 		var notFound api.Problem
 		require.NoError(t, json.NewDecoder(v.start(startNode(t), call{request: "GET /"}).Body).Decode(&notFound))
 		_, table, _ := strings.Cut(notFound.Detail, "the endpoints are ")
-		served := append(strings.Split(table, ", "), "GET /", "OPTIONS /", "GET /page/{file}") // these bypass the route table
+		served := strings.Split(table, ", ")
 		var documented []string
 		for path, item := range v.doc.Paths.Map() {
 			for method := range item.Operations() {
