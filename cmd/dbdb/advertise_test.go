@@ -38,7 +38,7 @@ func TestUnspecifiedAdvertiseHostIsIgnored(t *testing.T) {
 	}
 }
 
-// Older releases could record 0.0.0.0 as a member's host. The only member of a cluster must correct that host
+// A stored configuration may have 0.0.0.0 as a member's host. The only member of a cluster must correct that host
 // although it has no connection to a peer from which to learn its own address.
 func TestOnlyMemberReplacesARecordedUnspecifiedHost(t *testing.T) {
 	for _, bind := range []string{"localhost", "0.0.0.0"} {

@@ -174,7 +174,7 @@ func (u user) startByHand() *exec.Cmd {
 	return byHand
 }
 
-// Such data comes from an older release, or from nodes that were started by hand.
+// Such data comes from nodes that were started by hand.
 func TestDataWithoutAStoredPortKeepsTheDefaultPorts(t *testing.T) {
 	const line = `mkdir -p data/node2; source "$0"; choose_ports data; echo "${http_ports[*]} ${raft_ports[*]}"`
 	output := mustRun(t, newUser(t).command("bash", "-ec", line, scriptPath(t, "ports.sh")))

@@ -12,7 +12,8 @@ import (
 	"dbdb/raft/wal"
 )
 
-// An Option changes the configuration of each node.
+// An Option changes the configuration of each node. That configuration is dbdb's own, so get an Option from
+// RequestTimeout, TokenFile or WithEnvironment.
 type Option func(*server.Config)
 
 // RequestTimeout sets how long reads and writes wait for a quorum: short to test failures quickly,

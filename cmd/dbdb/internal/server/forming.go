@@ -14,7 +14,7 @@ import (
 // founder rejects writes meanwhile, because it alone would store them.
 //
 // No other node knows this rule, so none may lead. The founder ensures that by withholding its log:
-// a learner without a log is never promoted and cannot campaign, whatever its release and flags.
+// a learner without a log is never promoted and cannot campaign, whatever its flags.
 // The founder thus stays the only voter, until one configuration entry gives the cluster its majority:
 //
 //   - If the majority is two, the founder sends its log to the listed learners, and Raft promotes one.
@@ -60,8 +60,8 @@ func loadFormation(dir *wal.Dir, restored raft.Restored) (*formation, error) {
 }
 
 // hasFormed reports whether a part of the founder's log shows that the formation has ended: it has a second
-// voter, or a command. Only an older release, which does not wait for a majority, can have accepted a command
-// earlier.
+// voter, or a command. A stored log with a command has served clients, so its cluster must keep serving them, even
+// with a single voter.
 func hasFormed(snapshot raft.Snapshot, entries []raft.Entry) bool {
 	return snapshot.Configuration.Voters() > 1 || slices.ContainsFunc(entries, func(e raft.Entry) bool {
 		if e.Kind != raft.EntryConfiguration {

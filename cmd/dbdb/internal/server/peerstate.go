@@ -28,8 +28,8 @@ const (
 )
 
 // state is the only function that tells a nil list of members from an empty list. A node proves that
-// it has no data by sending "members": [], which every release does. If that field is null or missing,
-// or the response is an error, the list is nil and proves nothing.
+// it has no data by sending "members": []. If that field is null or missing, or the response is an
+// error, the list is nil and proves nothing.
 func (p probe) state() peerState {
 	_, hasNoAccess := errors.AsType[noAccessError](p.err)
 	switch {

@@ -65,7 +65,7 @@ func TestSlipFailsTheStartAndGrantsNothingAtAReload(t *testing.T) {
 		require.NoError(t, err)
 		testkit.WriteFile(t, f.path, text)
 		require.ErrorAs(t, f.Read(), new(*LineError), slip)
-		assert.True(t, f.Accepts(root), slip)
+		assert.NotNil(t, f.Permissions(root), slip)
 		assert.Len(t, f.current.Load().permissions, 1, slip)
 	}
 }
@@ -78,7 +78,7 @@ func TestOtherCommentsAreNoSlip(t *testing.T) {
 	}
 }
 
-// A client may talk to a node of an older release, which accepts any word.
+// Only the node can judge a client's token. A node of dbdbtest, for example, accepts any word.
 func TestClientMaySendAnyWord(t *testing.T) {
 	for _, token := range []string{"hunter2", "read:3f2a", "p@ss!"} {
 		f, err := openText(t, token+"\n")
@@ -95,6 +95,6 @@ func TestMisspelledPermissionOnTheNextLineDoesNotWidenItsToken(t *testing.T) {
 	testkit.WriteFile(t, f.path, root+"\n"+app+"\n  raed:a/\n")
 	require.Error(t, f.Read())
 
-	assert.True(t, f.Accepts(root))
-	assert.False(t, f.Accepts(app))
+	assert.NotNil(t, f.Permissions(root))
+	assert.Nil(t, f.Permissions(app))
 }
