@@ -31,7 +31,9 @@ func TestMemberRefusesAnotherRaftPortWithoutMovedFrom(t *testing.T) {
 
 		copied.awaitFailure(exitData, "%s belongs to the member at %s, but the flags put this node at %s. "+
 			"If the node has moved, add --moved-from %[2]s. If the directory is a copy, do not start it, "+
-			"because it could take over the original's cluster: to copy the keys, use dbdb export and dbdb import",
+			"because it could take over the original's cluster: "+
+			`save its keys with "dbdb export --data-dir %[1]s --to <file>". `+
+			`"dbdb diff" compares that file with a cluster, and "dbdb import --copy" fills another cluster with it`,
 			copied.dir, node2.raftAddr(), copied.raftAddr())
 	})
 }
@@ -80,11 +82,13 @@ func TestLeftoverMovedFromDoesNotLetACopyRun(t *testing.T) {
 func TestRecoverOfARunningNodesCopyAdvisesAnExport(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		_, node2 := m.newPair()
+		copied := node2.clone()
 
-		code, _, stderr := node2.clone().runRecover("--yes")
+		code, _, stderr := copied.runRecover("--yes")
 
 		require.Equal(t, exitData, code)
 		assert.Equal(t, "dbdb: node2 cannot be recovered: it is running, so this directory is a copy. Nothing was changed. "+
-			"Do not start the copy: to copy the keys, use dbdb export and dbdb import\n", stderr)
+			`Do not start the copy: save its keys with "dbdb export --data-dir `+copied.dir+` --to <file>". `+
+			`"dbdb diff" compares that file with a cluster, and "dbdb import --copy" fills another cluster with it`+"\n", stderr)
 	})
 }
