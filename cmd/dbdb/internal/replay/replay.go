@@ -5,6 +5,7 @@
 package replay
 
 import (
+	"fmt"
 	"io"
 
 	"dbdb/kvstore"
@@ -14,9 +15,9 @@ import (
 // SnapshotLoader passes the state in a snapshot to load, as wal.Snapshots.Load does.
 type SnapshotLoader func(snapshot raft.Snapshot, load func(state io.Reader) error) error
 
-// Store returns the store that results from the snapshot and all later entries. skipped has the indexes of the
-// commands that this binary cannot decode.
-func Store(disk raft.Restored, loadSnapshot SnapshotLoader) (store *kvstore.Store, skipped []raft.Index, err error) {
+// Store returns the store that results from the snapshot and all later entries. It skips each command that
+// this binary cannot decode, with a warning for the operator.
+func Store(disk raft.Restored, loadSnapshot SnapshotLoader) (store *kvstore.Store, warnings []string, err error) {
 	store = kvstore.New()
 	if disk.Snapshot.Index != 0 {
 		var install func()
@@ -38,8 +39,9 @@ func Store(disk raft.Restored, loadSnapshot SnapshotLoader) (store *kvstore.Stor
 		}
 		result, _ := kvstore.DecodeResult(e.Index, store.Apply(e.Index, e.Data))
 		if result.Outcome == kvstore.Refused {
-			skipped = append(skipped, e.Index)
+			warnings = append(warnings, fmt.Sprintf("this binary cannot decode the command at index %d, and skips it. "+
+				"To keep that write, use the cluster's newest binary", e.Index))
 		}
 	}
-	return store, skipped, nil
+	return store, warnings, nil
 }
