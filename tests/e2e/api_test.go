@@ -43,6 +43,8 @@ type status struct {
 	Leader string
 	Term   uint64
 
+	ClusterVersion uint64
+
 	AppliedIndex, LastIndex, SnapshotIndex, RemovedAt uint64
 
 	CatchingUp struct{ Detail string }
