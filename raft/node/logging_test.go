@@ -163,3 +163,28 @@ func TestForgedMessagesAreLoggedOnceAMinute(t *testing.T) {
 		}
 	})
 }
+
+// n1 and n2 have each bootstrapped alone, so their logs have different entries with the same index and term.
+func TestAddingAServerThatHasItsOwnClusterIsLoggedOnBothSides(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var logs testkit.Buffer
+		c := startNodes(t, 1, logTo(&logs))
+		n1 := c.awaitLeader()
+		disk := &fakeDisk{}
+		require.NoError(t, disk.Save(raft.Bootstrap(raft.Member{ID: "n2"})))
+		n2 := c.openNode("n2", disk, logTo(&logs))
+		time.Sleep(electionTime)
+		mustApply(t, n1, "a")
+		mustApply(t, n2, "b")
+
+		require.NoError(t, n1.AddLearner(t.Context(), raft.Member{ID: "n2"}))
+		time.Sleep(electionTime)
+
+		require.Equal(t, 1, strings.Count(logs.String(), "n2 refuses the leader n1, because n2 is the only member of its own cluster"))
+		require.Contains(t, logs.String(), "or has a cluster of its own")
+		require.False(t, n1.Status().Configuration.IsVoter("n2"))
+		mustApply(t, n1, "c")
+		mustApply(t, n2, "d")
+		require.Equal(t, []string{"b", "d"}, appliedCommands(n2))
+	})
+}

@@ -84,6 +84,7 @@ var rulePhrases = map[raft.Rule]string{
 	raft.RuleRemovedLeader:  "is no voter, and steps down",
 	raft.RuleVersion:        "raises the version of the cluster to %o",
 	raft.RuleToldRemoved:    "hears from %p that it was removed at %n",
+	raft.RuleForeignLeader:  "refuses %p, which leads another cluster",
 
 	// These rules transfer the leadership.
 	raft.RuleTransfer:     "starts a leadership transfer to %p",

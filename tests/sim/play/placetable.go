@@ -59,6 +59,7 @@ var ruleStatements = map[raft.Rule]statement{
 	raft.RuleRemovedLeader:  {"raft/removal_leader.go", "stepDownIfRemoved", "r.becomeFollower("},
 	raft.RuleVersion:        {"raft/version.go", "RaiseVersion", "c.Version = "},
 	raft.RuleToldRemoved:    {"raft/removal_notice.go", "acceptRemoval", "reportedRemoval"},
+	raft.RuleForeignLeader:  {"raft/bootstrap.go", "refusesLeader", "r.isForeign("},
 
 	raft.RuleTransfer:     {"raft/transfer.go", "TransferLeadership", "r.leader.transfer = "},
 	raft.RuleTimeoutNow:   {"raft/transfer.go", "HandleTimeoutNow", "r.becomeCandidate("},
