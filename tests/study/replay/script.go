@@ -30,7 +30,7 @@ func (e Election) Script() string {
 	best.run()
 	if best.differences() > 0 {
 		// Of two pre-candidates, the higher ID gets its rival's pre-vote only if it asks first. The
-		// clocks may hide that order, and older releases grant the pre-vote in either order.
+		// clocks may hide that order.
 		other := &search{Election: e, higherIDsFirst: true}
 		other.run()
 		if other.differences() < best.differences() {
