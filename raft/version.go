@@ -16,7 +16,7 @@ const OldestVersion = 6
 
 // MaxVersion returns the newest cluster version that this release supports. Version 7 adds the
 // splitting of large messages, 8 adds keys that expire, and 9 adds idempotency keys. MaxVersion is
-// not a constant, because exported constants must keep their values between releases.
+// not a constant, because its value changes between releases.
 func MaxVersion() uint64 { return 9 }
 
 // Version returns the cluster version in the newest committed configuration. An uncommitted

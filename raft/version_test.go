@@ -56,7 +56,7 @@ func TestVersionSurvivesMembershipChanges(t *testing.T) {
 	require.Equal(t, raisedVersion, s.Version())
 }
 
-// A release that predates versions rejects any byte after the members, so it cannot store a raised version.
+// Stored configurations of version 0 end after their members.
 func TestVersionIsEncodedAfterTheMembers(t *testing.T) {
 	config := members(3)
 	withoutVersion := config.Encode()

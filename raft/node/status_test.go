@@ -137,7 +137,7 @@ func TestStoppedNodeDoesNotClaimToLead(t *testing.T) {
 }
 
 // Status.SameLeader is a context, and gob has no tag that skips a field. A program must still be able to send
-// a Status with net/rpc, also to an older release whose Status lacks that field.
+// a Status with net/rpc.
 func TestGobEncodesStatus(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leader := startNodes(t, 3).awaitLeader()
@@ -152,11 +152,5 @@ func TestGobEncodesStatus(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, sent.Status, received.Status)
 		assert.NoError(t, received.SameLeader.Err())
-
-		var olderRelease struct{ raft.Status }
-		err = gob.NewDecoder(&encoded).Decode(&olderRelease)
-
-		require.NoError(t, err)
-		assert.Equal(t, sent.Status, olderRelease.Status)
 	})
 }

@@ -83,7 +83,7 @@ func TestSmallSnapshotFreesAGrownSegment(t *testing.T) {
 	require.Equal(t, tinySegment, fileSize(t, disk, newestSegment(disk)))
 }
 
-// Release 1.3.0 left directories with thousands of segments, and they must remain usable.
+// A stored directory may have thousands of segments, and must remain usable.
 func TestThousandsOfTinySegmentsOpenAndAreCompacted(t *testing.T) {
 	const segments, entriesPerSegment = 2000, 3
 	const totalEntries = segments * entriesPerSegment
