@@ -47,6 +47,7 @@ func FuzzFieldsAreDecodedLikeEncodingJSON(f *testing.F) {
 
 func FuzzEveryObjectOfStringsIsValid(f *testing.F) {
 	f.Add("set", "x", "23")
+	f.Add(`\`, `\\"`, `"`)
 	f.Add("", "\u2028☃", "\x00\"\\")
 	f.Fuzz(func(t *testing.T, op, key, value string) {
 		if !utf8.ValidString(op + "|" + key + "|" + value) {
