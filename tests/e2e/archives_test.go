@@ -99,7 +99,7 @@ func TestBackupOfAnEarlierVersionImportsWhole(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			servers := newCluster(t, 1)
+			servers := []*server{newSingleNode(t)}
 			startAll(servers)
 
 			code, out := cli(t, binary, servers, slices.Concat([]string{"import", "testdata/" + name + ".jsonl"}, backup.flags)...)
