@@ -164,8 +164,8 @@ func newRuleMarks() map[raft.Rule]mark {
 	byRule := map[raft.Rule]mark{}
 	rules := slices.Sorted(maps.Keys(rulePhrases))
 	for _, rule := range rules {
-		if rule == raft.RuleLostEntries {
-			continue // A correct server never loses entries.
+		if rule == raft.RuleLostEntries || rule == raft.RuleForeignLeader {
+			continue // A correct server never loses entries, and a run has only one cluster.
 		}
 		byRule[rule] = newMark("transitions: " + string(rule))
 	}
