@@ -10,19 +10,19 @@ import (
 // newEndpoints returns the table of all endpoints. Each of them also needs a description in openapi.yaml.
 func (s *Server) newEndpoints() map[endpointID]endpoint {
 	return map[endpointID]endpoint{
-		{"GET", keyPattern}:    {handle: s.getValue, access: readsPath, waits: asClient, takes: redirectParameter},
-		{"PUT", keyPattern}:    {handle: s.putValue, access: writesPath, waits: asClient, takes: redirectParameter},
-		{"POST", keyPattern}:   {handle: s.renewKey, access: writesPath, waits: asClient, takes: redirectParameter},
-		{"DELETE", keyPattern}: {handle: s.deleteKey, access: writesPath, waits: asClient, takes: redirectParameter},
+		{"GET", keyPattern}:    {handle: s.getValue, access: readsPath, waits: asClient, takes: redirectParameter | precondition},
+		{"PUT", keyPattern}:    {handle: s.putValue, access: writesPath, waits: asClient, takes: redirectParameter | precondition | requestBody},
+		{"POST", keyPattern}:   {handle: s.renewKey, access: writesPath, waits: asClient, takes: redirectParameter | precondition},
+		{"DELETE", keyPattern}: {handle: s.deleteKey, access: writesPath, waits: asClient, takes: redirectParameter | precondition},
 		// The keys of /apply are in its body, so Server.change authorizes them.
-		{"POST", "/apply"}:    {handle: s.apply, access: anyToken, waits: asClient, takes: redirectParameter},
-		{"GET", "/get"}:       {handle: s.get, access: readsQuery, waits: asClient, takes: redirectParameter},
+		{"POST", "/apply"}:    {handle: s.apply, access: anyToken, waits: asClient, takes: redirectParameter | precondition | requestBody},
+		{"GET", "/get"}:       {handle: s.get, access: readsQuery, waits: asClient, takes: redirectParameter | precondition},
 		{"GET", listPath}:     {handle: s.list, access: readsQuery, waits: asClient, longIf: "watch", takes: redirectParameter},
 		{"POST", queuePath}:   {handle: s.pollQueue, access: writesQuery, waits: asClient, longIf: "wait"},
 		{"DELETE", queuePath}: {handle: s.leaveQueue, access: writesQuery, waits: asClient},
 
 		{"DELETE", memberPattern}:        {handle: s.removeMember, access: fullToken, waits: asOperator, takes: redirectParameter},
-		{"POST", "/v1/leader/transfer"}:  {handle: s.transfer, access: fullToken, waits: asOperator, takes: redirectParameter},
+		{"POST", "/v1/leader/transfer"}:  {handle: s.transfer, access: fullToken, waits: asOperator, takes: redirectParameter | requestBody},
 		{"POST", "/v1/upgrade/finalize"}: {handle: s.finalize, access: fullToken, waits: asOperator},
 
 		{"GET", "/join"}:         {handle: asJSON(s.cluster.Invite), access: fullToken},
@@ -65,11 +65,13 @@ const (
 	asOperator
 )
 
-// parts is a set of the optional parts of a request.
+// parts is a set of the optional parts of a request. An endpoint rejects the parts that it does not take.
 type parts uint8
 
 const (
 	redirectParameter parts = 1 << iota // see redirect.go
+	precondition                        // see condition.go
+	requestBody
 )
 
 func (p parts) has(part parts) bool { return p&part != 0 }

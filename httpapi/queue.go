@@ -85,8 +85,8 @@ func parseQueueRequest(r *http.Request, knownParams ...string) (map[string]strin
 	}
 	waiter := params["waiter"]
 	isValid := waiter != "" && len(waiter) <= maxWaiterBytes && !strings.Contains(waiter, " ")
-	if !isValid || r.ContentLength != 0 {
-		return nil, api.InvalidQuery.Because("send no body, and a unique waiter of 1 to %d bytes without spaces, such as a UUID", maxWaiterBytes)
+	if !isValid {
+		return nil, api.InvalidQuery.Because("send a unique waiter of 1 to %d bytes without spaces, such as a UUID", maxWaiterBytes)
 	}
 	return params, nil
 }

@@ -128,6 +128,8 @@ func (w wire) with(header string) wire {
 // request formats a request such as "GET /healthz".
 func (w wire) request(line, body string) string {
 	switch {
+	case strings.Contains(w.headers, "chunked") && body == "":
+		body = "0\r\n\r\n"
 	case strings.Contains(w.headers, "chunked"):
 		body = fmt.Sprintf("%x\r\n%s\r\n0\r\n\r\n", len(body), body)
 	case body != "" || !strings.HasPrefix(line, "GET"):
@@ -261,12 +263,11 @@ func TestHTTPEarlyResponseIsNotLostToAReset(t *testing.T) {
 			resp := w.with(header).call(n, "POST /apply", body)
 			assert.Equal(t, want, resp.StatusCode, header)
 		}
-		// These responses normally have no Content-Length.
-		for line, want := range map[string]int{"DELETE /v1/kv/x": 204, "GET /v1/kv": 413, "GET /v1/kv?watch=true": 413} {
-			resp := w.call(n, line, body)
-			assert.Equal(t, want, resp.StatusCode, line)
+		for _, w := range []wire{w, w.with("Transfer-Encoding: chunked")} {
+			for _, line := range []string{"DELETE /v1/kv/x", "GET /v1/kv?watch=true"} {
+				assert.Equal(t, http.StatusBadRequest, w.call(n, line, body).StatusCode, line)
+			}
 		}
-		assert.Contains(t, w.call(n, "GET /v1/kv", body[:6<<20]).text, `"since"`)
 	})
 }
 
@@ -281,6 +282,31 @@ func TestHTTPShortUnreadBodyKeepsTheConnection(t *testing.T) {
 				require.NoError(t, err)
 				assert.Equal(t, want, resp.StatusCode)
 			}
+		}
+	})
+}
+
+func TestHTTPBodyThatWouldBeIgnoredIsRejected(t *testing.T) {
+	onEveryWire(t, func(t *testing.T, w wire) {
+		n := w.start("node1", "--bootstrap")
+		w.call(n, "PUT /v1/kv/lock?ttl=600", "successor")
+		for _, w := range []wire{w, w.with("Transfer-Encoding: chunked")} {
+			for _, line := range []string{"DELETE /v1/kv/lock", "POST /v1/kv/lock?renew=true", "GET /v1/kv", "GET /get?key=lock"} {
+				assert.Equal(t, http.StatusBadRequest, w.call(n, line, `{"if":1}`).StatusCode, line)
+			}
+		}
+		assert.Equal(t, "successor", w.call(n, "GET /v1/kv/lock", "").text)
+	})
+}
+
+// Some clients and proxies send every request in chunks.
+func TestHTTPEmptyChunkedBodyIsNoBody(t *testing.T) {
+	onEveryWire(t, func(t *testing.T, w wire) {
+		n := w.start("node1", "--bootstrap")
+		w.call(n, "PUT /v1/kv/lock?ttl=600", "1")
+		chunked := w.with("Transfer-Encoding: chunked")
+		for _, line := range []string{"POST /v1/kv/lock?renew=true", "POST /v1/queue?key=lock&waiter=w", "GET /v1/kv", "DELETE /v1/kv/lock"} {
+			assert.Less(t, chunked.call(n, line, "").StatusCode, 300, line)
 		}
 	})
 }
@@ -309,6 +335,7 @@ func TestHTTPConditionalGet(t *testing.T) {
 		for tags, want := range map[string]int{
 			tag:                               http.StatusNotModified,
 			"W/" + tag:                        http.StatusNotModified,
+			tag[:len(tag)-1] + `-gzip"`:       http.StatusNotModified,
 			"*":                               http.StatusNotModified,
 			old + ", " + tag:                  http.StatusNotModified,
 			old + "\r\nIf-None-Match: " + tag: http.StatusNotModified,
@@ -324,6 +351,35 @@ func TestHTTPConditionalGet(t *testing.T) {
 		}
 		assert.Equal(t, http.StatusNotFound, w.with("If-None-Match: *").call(n, "GET /v1/kv/missing", "").StatusCode)
 		assert.Equal(t, http.StatusOK, w.with("If-None-Match: *").call(n, "GET /get?key=missing", "").StatusCode)
+	})
+}
+
+func TestHTTPReadChecksIfMatch(t *testing.T) {
+	onEveryWire(t, func(t *testing.T, w wire) {
+		n := w.start("node1", "--bootstrap")
+		old := w.call(n, "PUT /v1/kv/x", "1").Header.Get("ETag")
+		tag := w.call(n, "PUT /v1/kv/x", "2").Header.Get("ETag")
+
+		for tags, want := range map[string]int{
+			tag:                               http.StatusOK,
+			tag[:len(tag)-1] + `-gzip"`:       http.StatusOK,
+			"*":                               http.StatusOK,
+			old + ", " + tag:                  http.StatusOK,
+			old + "\r\nIf-Match: " + tag:      http.StatusOK,
+			tag + "\r\nIf-None-Match: " + tag: http.StatusNotModified,
+			old:                               http.StatusPreconditionFailed,
+			old + "\r\nIf-None-Match: " + tag: http.StatusPreconditionFailed, // If-Match comes first (RFC 9110 §13.2.2).
+			`"foreign"`:                       http.StatusPreconditionFailed,
+			strings.Trim(tag, `"`):            http.StatusBadRequest, // A 412 would say that the key has changed.
+			"":                                http.StatusBadRequest,
+		} {
+			for _, line := range []string{"GET /get?key=x", "GET /v1/kv/x"} {
+				resp := w.with("If-Match: "+tags).call(n, line, "")
+				assert.Equal(t, want, resp.StatusCode, "%s with %s", line, tags)
+			}
+		}
+		assert.Equal(t, http.StatusNotFound, w.with("If-Match: *").call(n, "GET /v1/kv/missing", "").StatusCode)
+		assert.Equal(t, http.StatusPreconditionFailed, w.with("If-Match: *").call(n, "GET /get?key=missing", "").StatusCode)
 	})
 }
 
