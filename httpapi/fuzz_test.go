@@ -118,7 +118,7 @@ func requireValid(t *testing.T, resp *http.Response, body []byte) {
 		require.Equal(t, resp.StatusCode, p.Status)
 	case "application/json":
 		require.True(t, json.Valid(body))
-	case "application/x-ndjson":
+	case "application/x-ndjson; charset=utf-8":
 		for line := range bytes.Lines(body) {
 			require.True(t, json.Valid(line))
 		}

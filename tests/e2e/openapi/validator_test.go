@@ -154,7 +154,7 @@ func (v *validator) run(url string, calls ...call) (last http.Header) {
 			require.Contains(v.t, string(body), `"code":"`+c.code+`"`, c.request)
 		}
 		parts := [][]byte{body}
-		if e.Header.Get("Content-Type") == linesType {
+		if strings.HasPrefix(e.Header.Get("Content-Type"), linesType) {
 			parts = slices.Collect(bytes.Lines(body))
 			require.NotEmpty(v.t, parts, c.request)
 		}
