@@ -389,6 +389,24 @@ func TestLossOfEntriesSurvivesARestart(t *testing.T) {
 	})
 }
 
+// node1's copy is from the time when node1 was the only member. The leader was elected later, so it has no
+// acknowledgment from node1 that could prove the loss.
+func TestOldCopyOfASoleFounderHalts(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1 := m.newNode("node1").start("--bootstrap").awaitReady()
+		node1.shutDown()
+		oldCopy := node1.clone().dir
+		others := node1.start().awaitReady().growBy("node2", "node3")
+		node1.shutDown()
+		shutDownAll(others...)
+		revive(others...)
+
+		node1.withDataDir(oldCopy).start().awaitHalt("it has lost entries")
+
+		checkServing(t, others...)
+	})
+}
+
 // What a halted node does
 
 func TestHaltAndItsKeyCountSurviveARestart(t *testing.T) {
