@@ -70,6 +70,27 @@ func TestWebUITakesNoSignInPageForSuccess(t *testing.T) {
 	p.Picture("signed-out.png")
 }
 
+func TestWebUITakesNoGatewayErrorForAFailedWrite(t *testing.T) {
+	n := nodeWithKey(t, "a")
+	gateway := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodPost {
+			proxyTo(n)(w, r)
+			return
+		}
+		proxyTo(n)(httptest.NewRecorder(), r) // The write takes effect, but its response is lost.
+		http.Error(w, "Bad Gateway", http.StatusBadGateway)
+	}))
+	t.Cleanup(gateway.Close)
+	p := editLastKey(t, gateway.URL)
+
+	p.Click("#delete")
+	p.Await(`document.querySelector('#edit-error').textContent.includes('502')`)
+
+	assert.Contains(t, p.Text("#edit-error"), "Outcome unknown")
+	p.Picture("bad-gateway.png")
+	p.Problems() // The console reports the status 502.
+}
+
 // holdRequests keeps the page's requests whose URL contains a text from leaving. The array held lists them.
 func holdRequests(p *browser.Page, text string) {
 	const hold = `const realFetch = fetch

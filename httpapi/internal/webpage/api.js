@@ -87,6 +87,9 @@ export async function apply(operation) {
     headers: { 'Content-Type': 'application/json' },
     body: JSON.stringify(operation),
   })
+  // A proxy may fail after it has forwarded the write.
+  const isProxyError = response.status >= 500 && response.headers.get('Content-Type') !== 'application/problem+json'
+  if (isProxyError) throw new Error(`Outcome unknown: a proxy responded with status ${response.status}. Read the key before you retry.`)
   if (!response.ok) throw await errorFrom(response)
   if (!response.headers.has('Dbdb-Index')) throw new Error(`Outcome unknown. ${proxyResponded}`)
 }
