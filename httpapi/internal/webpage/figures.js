@@ -3,7 +3,6 @@ import { bytes, clock, latency, number, oneDecimal, period } from './format.js'
 
 const slowSyncMicros = 100_000
 const recentSeconds = 5
-const oldestClusterVersion = 6 // Its release reports no version.
 
 export const findNode = (report, name) => report.nodes.find((node) => node.name === name)
 export const otherNodes = (report, name) => report.nodes.filter((node) => node.name !== name)
@@ -93,9 +92,7 @@ function diskFigure({ syncTime }) {
 }
 
 function versionFigure({ status }) {
-  const version = status.version || oldestClusterVersion
-  const release = status.release || 'an earlier release'
-  return { label: 'version', text: `${version}, ${release}` }
+  return { label: 'version', text: `${status.version}, ${status.release}` }
 }
 
 function hasQuorum(report) {
