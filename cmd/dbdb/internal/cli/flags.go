@@ -61,7 +61,8 @@ const (
 	// NoWords allows only flags.
 	NoWords
 	// KeyAndValue is like AnyWords. But the second word may begin with a dash if it has a newline before any "=", as a
-	// PEM file does. A wider rule would take a mistyped flag for the value.
+	// PEM file does. A wider rule would take a mistyped flag for the value. A lone dash is a value only after "--",
+	// because other programs take it for standard input.
 	KeyAndValue
 )
 
@@ -81,6 +82,9 @@ func Parse(specs []Flag, args []string, takes Words) (words, given []string, err
 		}
 		name, value, hasValue := split(arg)
 		mayBeValue := takes == KeyAndValue && len(words) == 1
+		if mayBeValue && arg == "-" {
+			return nil, nil, errors.New(`to store standard input, omit the value "-"; to store a dash, put -- before it`)
+		}
 		isText := mayBeValue && strings.Contains(name, "\n")
 		if !strings.HasPrefix(arg, "-") || name == "" || unicode.IsDigit(rune(name[0])) || isText { // -5 is a value
 			if takes == NoWords {
