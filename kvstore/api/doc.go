@@ -4,6 +4,8 @@
 // In these types, "this node" is the node that sends the response. A member is a node in the
 // cluster's configuration.
 //
+// This package is dbdb's own, and promises nothing to other programs.
+//
 // # Reading order
 //
 //   - problem.go: the error response, and all error codes.

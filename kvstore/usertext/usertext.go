@@ -1,7 +1,7 @@
 // Package usertext prepares users' text, such as keys, values, file names and addresses, for a message or a terminal.
 // The text must stay text: it may not control the terminal, run in a shell, or reveal a password.
 //
-// The package serves dbdb's other packages, and promises nothing to other programs.
+// This package is dbdb's own, and promises nothing to other programs.
 package usertext
 
 import (

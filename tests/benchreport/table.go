@@ -3,6 +3,8 @@
 //
 // The benchmark is a module of its own, because it needs etcd and other Raft libraries. This package stays
 // outside that module, so that make test and make generate need none of them.
+//
+// This package is dbdb's own, and promises nothing to other programs.
 package benchreport
 
 import (

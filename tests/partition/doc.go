@@ -3,6 +3,8 @@
 //
 // A run starts a cluster. Workloads then use the cluster and check its guarantees, while a nemesis injects faults.
 //
+// This package is dbdb's own, and promises nothing to other programs.
+//
 // # Terms
 //
 //   - A seed is a number that determines a run in virtual time: its world, which is its configuration, and its faults.

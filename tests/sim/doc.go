@@ -24,6 +24,8 @@
 //
 // A Stage is the same simulated cluster, but a script drives it step by step. See package play.
 //
+// This package is dbdb's own, and promises nothing to other programs.
+//
 // # Terms
 //
 //   - A run is the simulation of one seed, or of one script.

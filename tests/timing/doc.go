@@ -1,6 +1,8 @@
 // Package timing tests how long requests and failovers take. It runs the shipped servers in virtual time, with the
 // delays of [dbdb/tests/testkit/simcluster], so no result depends on the machine's speed.
 //
+// This package is dbdb's own, and promises nothing to other programs.
+//
 // # Reading order
 //
 //   - roundtrips_test.go: counting the round trips and fsyncs of each kind of request.

@@ -2,6 +2,8 @@
 //
 // Each check gives its finding a [Kind]. Each stage of make partition counts its findings in a [Tally], and [Text]
 // turns the tallies into the verdict.
+//
+// This package is dbdb's own, and promises nothing to other programs.
 package verdict
 
 // Kind says how grave a finding is.

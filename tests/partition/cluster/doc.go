@@ -5,6 +5,8 @@
 //     disks in memory.
 //   - [NewProcesses] runs the binary on the real kernel, with a network namespace for each node.
 //
+// This package is dbdb's own, and promises nothing to other programs.
+//
 // # Terms
 //
 // A world is the configuration of one run: the size of the cluster, the speed of its links and disks, the servers'

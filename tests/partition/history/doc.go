@@ -14,6 +14,8 @@
 //   - describe.go: the headings and hints that a report prints for a result.
 //   - buckets.go: the data for a report's charts.
 //
+// This package is dbdb's own, and promises nothing to other programs.
+//
 // # Terms
 //
 // A run is one cluster under faults. A campaign is many runs, each with its own seed. The backend says how a run's

@@ -3,6 +3,8 @@
 //
 // A drill (a scripted fault) of package nemesis creates a [Load], starts some kinds of request, and calls [Load.Measure].
 //
+// This package is dbdb's own, and promises nothing to other programs.
+//
 // # Terms
 //
 //   - The work of a request is the round trips, fsyncs and bytes that it must wait for, one after the other.

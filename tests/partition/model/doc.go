@@ -14,6 +14,8 @@
 //   - vanished.go: the limits on keys that vanish at an unknown index.
 //   - mismatch.go: the evidence for a response that contradicts the reference store.
 //
+// This package is dbdb's own, and promises nothing to other programs.
+//
 // # Terms
 //
 // The index of a key is the log index of the write that last set it, or 0 if the key does not exist. A version is the

@@ -1,6 +1,8 @@
 // Package report shows the results of the partition suite, as a summary for the terminal and as an HTML page. It needs
 // nothing but those results, which package history defines.
 //
+// This package is dbdb's own, and promises nothing to other programs.
+//
 // # Terms
 //
 //   - The core is package raft. make partition checks it before it runs the suite on whole nodes.

@@ -10,6 +10,8 @@
 // Three guarantees are judged from the run's own records, so their checkers are here: [CheckProgress], [PollStatus]
 // and [WatchLogs].
 //
+// This package is dbdb's own, and promises nothing to other programs.
+//
 // # Terms
 //
 // A workload is a group of clients that exercises one guarantee. The nemesis injects the faults, and a drill is one of

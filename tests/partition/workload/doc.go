@@ -25,6 +25,8 @@
 // The odds of random choices, such as run.OneIn(4), and the pauses of Env.Think only set the mix of a workload. No
 // check depends on their exact values.
 //
+// This package is dbdb's own, and promises nothing to other programs.
+//
 // # Terms
 //
 // A user is a goroutine that sends random operations on the keys under "app/". A raw user speaks HTTP to one node, and

@@ -9,6 +9,8 @@
 //
 // If a property is violated, the result is the shortest counterexample, as a script for tests/scripts.
 //
+// This package is dbdb's own, and promises nothing to other programs.
+//
 // # Terms
 //
 //   - A level is a set of bounds on the number of servers, terms, commands, crashes and messages.

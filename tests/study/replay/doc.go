@@ -6,6 +6,8 @@
 // relies only on the order of each node's own lines, and infers the messages from Raft's rules. For
 // example, a vote implies that a request for that vote was delivered.
 //
+// This package is dbdb's own, and promises nothing to other programs.
+//
 // # Terms
 //
 //   - A node belongs to the real cluster. A server is its stand-in in the script, such as n1.

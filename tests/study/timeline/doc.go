@@ -7,6 +7,8 @@
 // debug level. Only the delays and the election timeouts are chosen, so that every run is the same.
 // [dbdb/tests/testkit/simcluster] starts the servers.
 //
+// This package is dbdb's own, and promises nothing to other programs.
+//
 // # Reading order
 //
 //   - timeline_test.go: a write, a read, a leader's crash and a snapshot.

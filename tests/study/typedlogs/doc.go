@@ -8,6 +8,8 @@
 // the next election, which entries can be lost, and how a winner repairs the other logs. The elections run on the
 // production code of package raft. The playground shows the answers on its page "Your own logs".
 //
+// This package is dbdb's own, and promises nothing to other programs.
+//
 // # Terms
 //
 // For reading the text:

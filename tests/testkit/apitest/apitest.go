@@ -1,4 +1,6 @@
 // Package apitest sends requests to real and fake nodes, and checks their responses.
+//
+// This package is dbdb's own, and promises nothing to other programs.
 package apitest
 
 import (

@@ -1,4 +1,6 @@
 // Package fsync lets a test delay, block or skip the fsyncs of a file system.
+//
+// This package is dbdb's own, and promises nothing to other programs.
 package fsync
 
 import "dbdb/raft/wal"

@@ -1,5 +1,7 @@
 // Package ports reserves TCP ports for tests. A reservation lasts across restarts of a node, and
 // also excludes tests in other processes.
+//
+// This package is dbdb's own, and promises nothing to other programs.
 package ports
 
 import (

@@ -1,5 +1,7 @@
 // Package simcluster runs a cluster of the shipped servers in virtual time, on a network and disks in memory. The
 // caller chooses how long messages and fsyncs take, and so can count them by the duration of a request.
+//
+// This package is dbdb's own, and promises nothing to other programs.
 package simcluster
 
 import (

@@ -1,5 +1,7 @@
 // Package simnode runs the shipped server as a process that can crash, inside a testing/synctest bubble.
 // The caller owns the network and the disk, and so chooses their speed and their faults.
+//
+// This package is dbdb's own, and promises nothing to other programs.
 package simnode
 
 import (

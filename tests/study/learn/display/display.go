@@ -1,4 +1,6 @@
 // Package display turns findings and errors into text for a terminal. It decides nothing.
+//
+// This package is dbdb's own, and promises nothing to other programs.
 package display
 
 import (

@@ -5,6 +5,8 @@
 //   - blame.go: which solutions are at fault when they fail together.
 //   - selection.go: which exercises count for GRADE=1.
 //   - report.go: the grades as text, as JSON, and for make partition.
+//
+// This package is dbdb's own, and promises nothing to other programs.
 package grade
 
 import (

@@ -1,5 +1,7 @@
 // Package judge decides whether solutions are correct. It compiles them into the runner, and starts the runner as a
 // separate process, because a student's code may hang or crash.
+//
+// This package is dbdb's own, and promises nothing to other programs.
 package judge
 
 import (

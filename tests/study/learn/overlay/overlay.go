@@ -19,6 +19,8 @@
 //   - overlay.go: which files the build adds and replaces.
 //   - rewrite.go: the changes to existing files, as in the first two lines above.
 //   - dispatch.go: the generated file, as in the last three lines.
+//
+// This package is dbdb's own, and promises nothing to other programs.
 package overlay
 
 import (

@@ -9,6 +9,8 @@
 //   - compare.go: comparing a solution's trial with the reference's.
 //   - steps.go: the steps so far, for the runner's watchdog.
 //   - output.go and panics.go: what a student's code prints, and why it panics.
+//
+// This package is dbdb's own, and promises nothing to other programs.
 package rig
 
 // The solutions of an exercise have numbers. Any variants from the judge's tests follow these two.

@@ -1,4 +1,6 @@
 // Package source finds the methods in a Go file, and compares pieces of code.
+//
+// This package is dbdb's own, and promises nothing to other programs.
 package source
 
 import (

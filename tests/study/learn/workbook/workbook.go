@@ -7,6 +7,8 @@
 //   - progress.go: what the files say about each exercise.
 //   - edit.go: adding and removing an exercise.
 //   - pause.go: returning to the shipped code, and resuming.
+//
+// This package is dbdb's own, and promises nothing to other programs.
 package workbook
 
 import (

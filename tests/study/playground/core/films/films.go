@@ -2,6 +2,8 @@
 // Prints go to the standard error instead.
 //
 // This package must import only os. Go then initializes it before fmt, so even a print in an init function is safe.
+//
+// This package is dbdb's own, and promises nothing to other programs.
 package films
 
 import "os"
