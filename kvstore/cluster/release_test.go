@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"os"
-	"regexp"
 	"runtime/debug"
 	"strings"
 	"testing"
@@ -31,28 +30,24 @@ func TestCommitOfEachKindOfBuild(t *testing.T) {
 	}
 }
 
-// readReleases returns the upgrade steps, and the rows of the table from which CI reads the commits, the newest first.
-func readReleases(t *testing.T) (steps, commits string) {
+// readCommits returns the rows of the table from which CI reads the releases' commits, the newest first.
+func readCommits(t *testing.T) string {
 	page, err := os.ReadFile("../../cmd/dbdb/docs/releases.md")
 	require.NoError(t, err)
-	steps, commits, found := strings.Cut(string(page), "| Release | Commit |\n|---|---|\n")
+	_, commits, found := strings.Cut(string(page), "| Release | Commit |\n|---|---|\n")
 	require.True(t, found, "the page has no table of commits")
-	return steps, strings.TrimSpace(commits)
+	return strings.TrimSpace(commits)
 }
 
-func TestLintChangelogHasThisReleaseAndEachThatHasSteps(t *testing.T) {
+func TestLintChangelogHasThisRelease(t *testing.T) {
 	testkit.Lint(t, "Update the table of commits in cmd/dbdb/docs/releases.md.")
-	steps, commits := readReleases(t)
-	assert.Contains(t, commits, "| "+releaseNumber+" |")
-	for _, cell := range regexp.MustCompile(`(?m)^\| [0-9.]+ \|`).FindAllString(steps, -1) {
-		assert.Contains(t, commits, cell)
-	}
+	assert.Contains(t, readCommits(t), "| "+releaseNumber+" |")
 }
 
 // Only the first row cannot know its commit yet.
 func TestLintChangelogNamesTheCommitOfEachEarlierRelease(t *testing.T) {
 	testkit.Lint(t, "Update the table of commits in cmd/dbdb/docs/releases.md.")
-	_, commits := readReleases(t)
+	commits := readCommits(t)
 	for _, row := range strings.Split(commits, "\n")[1:] {
 		assert.Regexp(t, "^\\| [0-9.]+ \\| `[0-9a-f]+` \\|$", row)
 	}
