@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"dbdb/cmd/dbdb/internal/backup"
-	dbdb "dbdb/httpapi/client"
+	"dbdb/httpapi/client"
 )
 
 // This file applies many operations, each of which requires its key to have a certain index. It serves the
@@ -63,12 +63,12 @@ func splitIntoBatches(all []conditionalOp) (batches [][]conditionalOp) {
 
 // applyBatches works through a queue of batches, each sorted by key. If some keys make a batch fail, its halves join
 // the queue.
-func (c *client) applyBatches(ctx context.Context, h batchHandler, queue [][]conditionalOp) error {
+func (inv *invocation) applyBatches(ctx context.Context, h batchHandler, queue [][]conditionalOp) error {
 	for len(queue) > 0 {
 		batch := queue[0]
 		queue = queue[1:]
-		err := c.applyBatch(ctx, h, batch)
-		isConflict := errors.Is(err, dbdb.ErrConditionFailed)
+		err := inv.applyBatch(ctx, h, batch)
+		isConflict := errors.Is(err, client.ErrConditionFailed)
 		halves := [][]conditionalOp{batch[:len(batch)/2], batch[len(batch)/2:]}
 		switch {
 		case err == nil:
@@ -96,14 +96,14 @@ func (c *client) applyBatches(ctx context.Context, h batchHandler, queue [][]con
 // rejectsSomeKey reports whether a part of a rejected batch might succeed. That is so if a line is invalid, or if the
 // keys are not all under one prefix of a scoped token.
 func rejectsSomeKey(err error) bool {
-	e, ok := errors.AsType[*dbdb.Error](err)
+	e, ok := errors.AsType[*client.Error](err)
 	statuses := []int{http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusForbidden}
-	return ok && errors.Is(e, dbdb.ErrRejected) && slices.Contains(statuses, e.Status)
+	return ok && errors.Is(e, client.ErrRejected) && slices.Contains(statuses, e.Status)
 }
 
 // applyBatch looks up the keys of a batch, and sends the operations whose condition holds.
-func (c *client) applyBatch(ctx context.Context, h batchHandler, batch []conditionalOp) error {
-	existing, err := c.lookUp(ctx, keysOf(batch), false)
+func (inv *invocation) applyBatch(ctx context.Context, h batchHandler, batch []conditionalOp) error {
+	existing, err := inv.lookUp(ctx, keysOf(batch), false)
 	if err != nil {
 		return err
 	}

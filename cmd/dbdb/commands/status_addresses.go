@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	dbdb "dbdb/httpapi/client"
+	"dbdb/httpapi/client"
 	"dbdb/kvstore/api"
 )
 
@@ -23,14 +23,14 @@ type addressState struct {
 
 // checkAddresses asks all addresses in the background, and returns a function that waits for their states. A single
 // address needs no check, because the report comes from it.
-func (c *client) checkAddresses(ctx context.Context) (await func() []addressState) {
-	if len(c.nodes) == 1 {
+func (inv *invocation) checkAddresses(ctx context.Context) (await func() []addressState) {
+	if len(inv.nodes) == 1 {
 		return func() []addressState { return nil }
 	}
-	states := make([]addressState, len(c.nodes))
+	states := make([]addressState, len(inv.nodes))
 	var checks sync.WaitGroup
-	for k, addr := range c.nodes {
-		checks.Go(func() { states[k] = c.checkAddress(ctx, addr) })
+	for k, addr := range inv.nodes {
+		checks.Go(func() { states[k] = inv.checkAddress(ctx, addr) })
 	}
 	return func() []addressState {
 		checks.Wait()
@@ -39,11 +39,11 @@ func (c *client) checkAddresses(ctx context.Context) (await func() []addressStat
 }
 
 // checkAddress uses /readyz, because a node of another cluster may not accept our token.
-func (c *client) checkAddress(ctx context.Context, addr string) addressState {
+func (inv *invocation) checkAddress(ctx context.Context, addr string) addressState {
 	ctx, cancel := context.WithTimeout(ctx, secondOpinionTimeout)
 	defer cancel()
-	request := dbdb.Request{Path: "/readyz", Header: http.Header{"Dbdb-Cluster": {"*"}}}
-	resp, _ := c.db.Send(ctx, addr, request) // A failure yields an empty response.
+	request := client.Request{Path: "/readyz", Header: http.Header{"Dbdb-Cluster": {"*"}}}
+	resp, _ := inv.db.Send(ctx, addr, request) // A failure yields an empty response.
 	_, why, _ := strings.Cut(string(resp.Body), "[-]"+api.HaltedCheck+" failed: ")
 	return addressState{addr: addr, cluster: resp.Header.Get("Dbdb-Cluster"), halted: strings.TrimSpace(why)}
 }
