@@ -41,8 +41,9 @@ func (o conditionalOp) blame(err error) error {
 type batchHandler interface {
 	// send applies the operations in one transaction.
 	send(ctx context.Context, ops []conditionalOp) error
-	// skip takes the operations whose condition has failed.
-	skip(ctx context.Context, ops []conditionalOp) error
+	// skip takes the operations whose condition has failed. existing has at least those of their keys that exist,
+	// without the values.
+	skip(ctx context.Context, ops []conditionalOp, existing map[string]client.Entry) error
 }
 
 // splitIntoBatches returns batches of at most batchBytes. A larger operation is a batch by itself.
@@ -73,8 +74,7 @@ func (inv *invocation) applyBatches(ctx context.Context, h batchHandler, queue [
 		switch {
 		case err == nil:
 		case isConflict && len(batch) == 1:
-			// A client has just changed the key.
-			if err := h.skip(ctx, batch); err != nil {
+			if err := inv.skipJustChanged(ctx, h, batch); err != nil {
 				return err
 			}
 		case isConflict:
@@ -123,7 +123,16 @@ func (inv *invocation) applyBatch(ctx context.Context, h batchHandler, batch []c
 	if len(changed) == 0 {
 		return nil
 	}
-	return h.skip(ctx, changed) // This comes last, because a batch that fails is tried again.
+	return h.skip(ctx, changed, existing) // This comes last, because a batch that fails is tried again.
+}
+
+// skipJustChanged skips a batch whose only key a client has changed since its lookup.
+func (inv *invocation) skipJustChanged(ctx context.Context, h batchHandler, batch []conditionalOp) error {
+	existing, err := inv.lookUp(ctx, keysOf(batch), false)
+	if err != nil {
+		return err
+	}
+	return h.skip(ctx, batch, existing)
 }
 
 func keysOf(ops []conditionalOp) (keys []string) {
