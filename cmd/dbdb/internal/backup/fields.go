@@ -57,7 +57,8 @@ func (c *fieldChecker) check(text []byte, known []string) error {
 		k := slices.IndexFunc(known, func(field string) bool { return strings.EqualFold(field, name) })
 		switch {
 		case k < 0:
-			return fmt.Errorf("the field %.64q is unknown here, and may change the record's meaning, as an expiry or an encoding would", name)
+			return fmt.Errorf("the field %.64q is unknown here, and may change the record's meaning, as an expiry or an encoding would. "+
+				"Find out what it means, and convert the records", name)
 		case seen&(1<<k) != 0:
 			return fmt.Errorf("the field %q occurs twice", known[k])
 		}
