@@ -10,7 +10,7 @@ import (
 // Raft takes two entries with the same index and term to be equal (Log Matching, §5.3). That holds
 // only within one cluster. Suppose that a and b each bootstrap alone and each accept a write, so both
 // logs have an entry 3@2. If a then added b, the consistency check would pass, and b would keep its
-// own write for ever. So a server that is alone in its cluster refuses any other leader.
+// own write for ever. So a server that is its cluster's only voter refuses any other leader.
 
 // Bootstrap returns what each founding member of a new cluster must write to its disk before it
 // starts. The result has one log entry, of term 1: a configuration that lists the founding members
@@ -54,20 +54,19 @@ func foundingConfiguration(members []Member) (Configuration, error) {
 	return c, nil
 }
 
-// isForeign reports whether this server is alone in its cluster, and knows nothing of the sender.
-// Such a sender cannot lead this server's cluster, which commits nothing without this server.
+// isForeign reports whether this server is its cluster's only voter, and does not know the sender as a
+// voter. Such a sender cannot lead this server's cluster, which commits nothing without this server.
+// Learners make no difference: a and b might each have added the other.
 //
-// The rule must not be wider. A server with other members may be behind, and so must accept a leader
-// that its configuration lacks (thesis §4.1). And a leader that removes itself from a cluster of two
+// The rule must not be wider. One of several voters may be behind, and so must accept a leader that
+// its configuration lacks (thesis §4.1). And a leader that removes itself from a cluster of two
 // leads until its removal is committed, so the configuration before the latest one counts too.
 func (r *Raft) isForeign(sender NodeID) bool {
-	members := r.Configuration().Members
-	isAlone := len(members) == 1 && members[0].ID == r.cfg.ID
-	if !isAlone || sender == r.leaderID {
+	if !r.Configuration().isOnlyVoter(r.cfg.ID) || sender == r.leaderID {
 		return false
 	}
-	listsSender := func(c configurationAt) bool { return c.isMember(sender) }
-	return !slices.ContainsFunc(r.configurations, listsSender)
+	hasSenderAsVoter := func(c configurationAt) bool { return c.IsVoter(sender) }
+	return !slices.ContainsFunc(r.configurations, hasSenderAsVoter)
 }
 
 // refusesLeader reports whether a request comes from the leader of another cluster, and traces the

@@ -44,7 +44,7 @@ func soleLeader(t *testing.T, disk Restored) *server {
 	return s
 }
 
-// serversThatAreAlone returns n1 as the only member of its cluster, after various histories. None of them involves n2.
+// serversThatAreAlone returns n1 as the only voter of its cluster, after various histories. In none of them is n2 a voter.
 func serversThatAreAlone(t *testing.T) map[string]*server {
 	founded := Restored{}.After(Bootstrap(Member{ID: "n1"}))
 
@@ -57,7 +57,12 @@ func serversThatAreAlone(t *testing.T) map[string]*server {
 	shrunk.settle()
 	shrunk.commitRemovalOf(n9.ID)
 
+	withLearner := soleLeader(t, founded)
+	withLearner.mustAddLearner(Member{ID: "n2"})
+	withLearner.settle()
+
 	return map[string]*server{
+		"with n2 as its own learner":    withLearner,
 		"before its first election":     start(t, Config{}, founded),
 		"as the leader":                 soleLeader(t, founded),
 		"restarted from a snapshot":     compacted.restart(),

@@ -180,7 +180,7 @@ func TestAddingAServerThatHasItsOwnClusterIsLoggedOnBothSides(t *testing.T) {
 		require.NoError(t, n1.AddLearner(t.Context(), raft.Member{ID: "n2"}))
 		time.Sleep(electionTime)
 
-		require.Equal(t, 1, strings.Count(logs.String(), "n2 refuses the leader n1, because n2 is the only member of its own cluster"))
+		require.Equal(t, 1, strings.Count(logs.String(), "n2 refuses the leader n1, because n2 is the only voter of its own cluster"))
 		require.Contains(t, logs.String(), "or has a cluster of its own")
 		require.False(t, n1.Status().Configuration.IsVoter("n2"))
 		mustApply(t, n1, "c")
