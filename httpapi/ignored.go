@@ -45,7 +45,7 @@ func requireEmptyBody(r *http.Request) error {
 		}
 	}
 	id := idOf(r)
-	advice := "put parameters into the query"
+	advice := "any parameters belong in the query"
 	switch id {
 	case endpointID{http.MethodPost, keyPattern}:
 		advice = "with ?renew=true it renews a key, and PUT sets it"
