@@ -17,6 +17,9 @@ const OldestVersion = 6
 // MaxVersion returns the newest cluster version that this release supports. Version 7 adds the
 // splitting of large messages, 8 adds keys that expire, and 9 adds idempotency keys. MaxVersion is
 // not a constant, because its value changes between releases.
+//
+// A new version needs a test beside a real node of the last release, in tests/e2e/upgrade_test.go: that
+// node must block the raise, and must be refused after it.
 func MaxVersion() uint64 { return 9 }
 
 // Version returns the cluster version in the newest committed configuration. An uncommitted

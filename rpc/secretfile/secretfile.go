@@ -17,8 +17,8 @@ import (
 // about 200 KiB.
 const MaxBytes = 4 << 20
 
-// ByteOrderMark is what Notepad and other editors write at the start of a UTF-8 file.
-const ByteOrderMark = "\ufeff"
+// byteOrderMark is what Notepad and other editors write at the start of a UTF-8 file.
+const byteOrderMark = "\ufeff"
 
 // Read returns the content of a file, without a byte order mark. Its errors omit the path, because a user may
 // have given the secret itself in place of its file.
@@ -33,7 +33,7 @@ func Read(path string) ([]byte, error) {
 	if len(content) > MaxBytes {
 		return nil, fmt.Errorf("the file is larger than the limit of %d MiB", MaxBytes>>20)
 	}
-	return bytes.TrimPrefix(content, []byte(ByteOrderMark)), nil
+	return bytes.TrimPrefix(content, []byte(byteOrderMark)), nil
 }
 
 func readAtMost(path string, limit int64) ([]byte, error) {
@@ -46,20 +46,20 @@ func readAtMost(path string, limit int64) ([]byte, error) {
 }
 
 // normalize also removes the byte order marks that concatenated files have in the middle.
-var normalize = strings.NewReplacer("\r\n", "\n", "\r", "\n", ByteOrderMark, "")
+var normalize = strings.NewReplacer("\r\n", "\n", "\r", "\n", byteOrderMark, "")
 
-// ReadText is like Read, but also calls CheckText, and turns every kind of line break into \n.
+// ReadText is like Read, but also calls checkText, and turns every kind of line break into \n.
 func ReadText(path string) (string, error) {
 	content, err := Read(path)
 	if err != nil {
 		return "", err
 	}
-	return normalize.Replace(string(content)), CheckText(content)
+	return normalize.Replace(string(content)), checkText(content)
 }
 
-// CheckText rejects content with a NUL byte, which binary formats and UTF-16 have. utf8.Valid would accept UTF-16
+// checkText rejects content with a NUL byte, which binary formats and UTF-16 have. utf8.Valid would accept UTF-16
 // that lacks a byte order mark, and would reject a harmless comment in Latin-1.
-func CheckText(content []byte) error {
+func checkText(content []byte) error {
 	if bytes.IndexByte(content, 0) >= 0 {
 		return errors.New("the file is not plain text: save it as UTF-8")
 	}

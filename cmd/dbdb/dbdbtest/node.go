@@ -70,7 +70,8 @@ func (n *Node) Stop() {
 	n.Thaw()
 }
 
-// Status returns the node's GET /v1/status, or the zero value if it is stopped or frozen.
+// Status returns the node's GET /v1/status, or the zero value if it is stopped or frozen. Like those of
+// that response, the result's fields keep working in later releases.
 func (n *Node) Status() (st api.StatusReply) {
 	if n.party.isFrozen() {
 		return st

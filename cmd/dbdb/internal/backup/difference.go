@@ -11,7 +11,7 @@ import (
 //	{"key":"a","backup":{"value":"1","index":8},"current":{"value":"2","index":12},"cluster":"3f2a61d0"}
 //	{"key":"b","backup":{"value":"1","index":9},"current":null,"cluster":"3f2a61d0"}
 //
-// The line has no value at its top level, because an older dbdb import would store that value unconditionally.
+// The line has no value at its top level, so that no reader can take it for a record, and store it unconditionally.
 
 // Condition is the state in which dbdb diff saw a key.
 type Condition struct {
