@@ -24,6 +24,33 @@ func TestTracerReceivesEachAppliedRuleInOrder(t *testing.T) {
 	require.Equal(t, want, events)
 }
 
+func TestRefusalGivesItsReason(t *testing.T) {
+	upToDate := RequestVoteArgs{Term: 3, CandidateID: "n2", LastLogIndex: 2, LastLogTerm: 2}
+	behind := RequestVoteArgs{Term: 3, CandidateID: "n2", LastLogIndex: 5, LastLogTerm: 1}
+	preVoteForThisTerm := RequestVoteArgs{Term: 3, CandidateID: "n2", LastLogIndex: 2, LastLogTerm: 2, PreVote: true}
+	preVoteBehind := RequestVoteArgs{Term: 4, CandidateID: "n2", LastLogIndex: 1, LastLogTerm: 1, PreVote: true}
+	tests := []struct {
+		votedFor NodeID
+		request  RequestVoteArgs
+		want     string
+	}{
+		{"n3", upToDate, "it has already voted for n3"},
+		{"n1", upToDate, "it has already voted for itself"},
+		{nobody, behind, "its own last entry 2@2 beats n2's 5@1"},
+		{nobody, preVoteForThisTerm, "it is already in term 3"},
+		{"n3", preVoteBehind, "its own last entry 2@2 beats n2's 1@1"},
+	}
+	for _, test := range tests {
+		var last Event
+		disk := Restored{Term: 3, VotedFor: test.votedFor, Entries: logOf(members(3), 1, 2)}
+		s := start(t, Config{Tracer: func(e Event) { last = e }}, disk)
+
+		s.HandleRequestVote(test.request)
+
+		require.Equal(t, test.want, last.Reason())
+	}
+}
+
 func TestStatesRolesAndEntriesPrintInTraceNotation(t *testing.T) {
 	require.Equal(t, "pre-candidate", PreCandidate.String())
 	require.Equal(t, "learner", Learner.String())

@@ -12,7 +12,7 @@ import (
 // raft.Rule needs a phrase here.
 
 // TransitionText returns the phrase for a transition, with its placeholders filled in. For example,
-// "votes for %p" becomes "votes for n2".
+// "votes for %p" becomes "votes for n2". A refused vote also gets its reason.
 func TransitionText(e raft.Event) string {
 	phrase := rulePhrases[e.Rule]
 	if phrase == "" {
@@ -21,7 +21,11 @@ func TransitionText(e raft.Event) string {
 	phrase = strings.ReplaceAll(phrase, "%i", indexAtTerm(e.Index, e.Of))
 	phrase = strings.ReplaceAll(phrase, "%n", fmt.Sprint(e.Index))
 	phrase = strings.ReplaceAll(phrase, "%o", fmt.Sprint(e.Of))
-	return strings.ReplaceAll(phrase, "%p", string(e.Peer))
+	phrase = strings.ReplaceAll(phrase, "%p", string(e.Peer))
+	if reason := e.Reason(); reason != "" {
+		phrase += ", because " + reason
+	}
+	return phrase
 }
 
 // rulePhrases holds the text for each rule of the core. A phrase follows the name of the server, and
@@ -60,8 +64,9 @@ var rulePhrases = map[raft.Rule]string{
 	raft.RulePreVoteRefused:  "would not vote for %p",
 	raft.RuleLateVote:        "resumes its election, because a late vote from %p has arrived",
 	raft.RulePreVoteDeferred: "would not vote for %p yet: another election comes first",
+	raft.RuleGiveWay:         "gives up its election for %p, whose last entry %i is newer",
 	raft.RuleLeaderDown:      "is told that its leader %p is down",
-	raft.RuleLeaderKnown:     "ignores %p",
+	raft.RuleLeaderKnown:     "ignores %p, because it knows of a working leader",
 	raft.RuleNewLeader:       "follows %p",
 	raft.RuleNoop:            "appends its first entry %i",
 	raft.RuleLostEntries:     "notices that entry %n is lost, which was acknowledged",

@@ -38,6 +38,7 @@ var ruleStatements = map[raft.Rule]statement{
 	raft.RulePreVoteRefused:  {"raft/prevote.go", "handlePreVote", "r.rejectCandidate("},
 	raft.RulePreVoteDeferred: {"raft/prevote.go", "handlePreVote", "false)"},
 	raft.RuleLateVote:        {"raft/slowelection.go", "resumeElection", "r.candidate.votes"},
+	raft.RuleGiveWay:         {"raft/slowelection.go", "givesWayTo", "return"},
 	raft.RuleLeaderDown:      {"raft/leaderdown.go", "PeerDown", "r.electionTimeout"},
 	raft.RuleLeaderKnown:     {"raft/inputs.go", "HandleRequestVote", "r.hearsLeader("},
 	raft.RuleNewLeader:       {"raft/follower.go", "follow", "r.leaderID != leader"},
