@@ -126,6 +126,7 @@ func (c *checker) checkDiskKeepsCommitted(n *node, s raft.Save) {
 	if s.TruncateFrom > 0 {
 		for i := s.TruncateFrom; i <= lastToCheck; i++ {
 			if c.mustKeep(i, disk.at(i), disk.term) {
+				c.lostFrom = i
 				fail(committedStays, "%v's disk loses entry %d@%d", n, i, disk.at(i).term)
 			}
 		}
@@ -134,6 +135,7 @@ func (c *checker) checkDiskKeepsCommitted(n *node, s raft.Save) {
 	if snapshotReplacesLog {
 		for i := s.Snapshot.Index + 1; i <= lastToCheck; i++ {
 			if disk.at(i) == c.committed[i-1].entryID {
+				c.lostFrom = i
 				fail(committedStays, "%v's disk loses entry %d@%d to a snapshot through %d",
 					n, i, disk.at(i).term, s.Snapshot.Index)
 			}

@@ -96,6 +96,7 @@ func (c *checker) checkLogDiscarded(n *node, snap raft.Snapshot, last raft.Index
 	lastToCheck := min(oldLog.last(), c.lastCommitted())
 	for i := snap.Index + 1; i <= lastToCheck; i++ {
 		if oldLog.at(i) == c.committed[i-1].entryID {
+			c.lostFrom = i
 			fail(committedStays, "%v loses entry %d@%d to a snapshot through %d",
 				n, i, oldLog.at(i).term, snap.Index)
 		}

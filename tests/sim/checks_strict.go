@@ -52,8 +52,8 @@ func (c *checker) checkCommitsOwnTerm(n *node, i raft.Index, e entryID) {
 	}
 	for _, m := range n.view.Configuration.Members {
 		if m.Role == raft.Voter && c.w.find(m.ID).diskModel.durable.at(i) != e {
-			c.failInternal(commitsOwnTerm, "%v, leader of term %d, commits up to %d@%d, which %s lacks",
-				n, term, i, e.term, m.ID)
+			c.failInternal(commitsOwnTerm, "%v, leader of term %d, commits up to %d@%d, although that entry is of an "+
+				"earlier term, and no majority has an entry of term %d", n, term, i, e.term, term)
 		}
 	}
 }

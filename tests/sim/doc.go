@@ -144,6 +144,8 @@
 //	messagetext.go       messages in words
 //	failure.go           the description of a failure
 //	timeline.go          the events that led to a failure
+//	places.go            finding the line of code behind a rule or a log line
+//	placetable.go        the statement behind each rule and each log line
 //	marks.go             coverage counters
 //	record.go            the run as a script
 //

@@ -20,7 +20,7 @@ func TestRunIsPrintedLikeATranscriptAndKeepsItsHash(t *testing.T) {
 	silent.runUntil(second)
 	assert.Equal(t, silent.trace.hash(), printed.trace.hash())
 	assert.Regexp(t, `n\d ⇐ n\d  RequestVoteReply term \d+, granted`, events.String())
-	assert.Regexp(t, `WINS term \d+ .* \w+\.go:\d+`, events.String())
+	assert.Regexp(t, `WINS term \d+ .* raft/\w+\.go:\d+`, events.String())
 }
 
 func TestExcerptKeepsEarlyEventsThatConcernTheFailure(t *testing.T) {
@@ -34,6 +34,14 @@ func TestExcerptKeepsEarlyEventsThatConcernTheFailure(t *testing.T) {
 
 	assert.Contains(t, text, important)
 	assert.Less(t, strings.Count(text, "\n"), 30, "most of the noise is left out")
+}
+
+func TestTimelineMarksTheCommitOfALostEntry(t *testing.T) {
+	const firstNoop = 2
+	end := Run(Options{Seed: 1}).Virtual
+	lost := Result{Seed: 1, Failure: &Failure{Virtual: end, LostEntry: firstNoop}}
+
+	assert.Regexp(t, `COMMITS up to .*`+lostCommitNote, lost.Timeline())
 }
 
 func TestPanicIsReportedWithItsFunction(t *testing.T) {

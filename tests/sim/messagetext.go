@@ -147,3 +147,7 @@ func choose(condition bool, ifTrue, ifFalse string) string {
 	}
 	return ifFalse
 }
+
+// MessageLegend explains the notation of entries and conflicts in messages.
+const MessageLegend = `2@3: the entry at index 2, of term 3
+conflict 2@3: the follower's entries of term 3 begin at index 2  conflict 2@0: its log ends before 2`

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"dbdb/raft"
 )
 
 // This file selects the events that most likely explain a failure. A run has far too many events to
@@ -16,14 +18,24 @@ import (
 func (r Result) Timeline() string {
 	var events strings.Builder
 	failedAt := r.Failure.Virtual
-	w := drawWorld(Options{Seed: r.Seed, Trace: &events, All: true})
+	w := drawWorld(Options{Seed: r.Seed, Trace: &events, All: true, lostEntry: r.Failure.LostEntry})
 	// A run that is merely too slow continues after its failure, but the later events explain nothing.
 	w.schedule(failedAt+1, func() { w.options.Trace = io.Discard })
 	w.run()
 
 	const heading = "Seed %d fails at %d.%06d s. " +
-		"An excerpt of its last faults, elections and steps (→ sends, ⇐ receives, ⇥ is lost):\n\n"
+		"An excerpt of its last faults, elections and steps (→ sends, ⇐ receives, ⇥ is lost).\n" + MessageLegend + "\n\n"
 	return fmt.Sprintf(heading, r.Seed, failedAt/second, failedAt%second) + excerpt(events.String(), r.Failure)
+}
+
+// lostCommitNote marks the commit of an entry that the run loses later.
+const lostCommitNote = "  ◀ commits the entry that is lost"
+
+// noteOnCommit returns lostCommitNote if e is the first commit of the lost entry, and otherwise "".
+func (w *world) noteOnCommit(e raft.Event) string {
+	lost := w.options.lostEntry
+	isFirstCommit := e.Rule == raft.RuleCommit && w.checker.lastCommitted() < lost && lost <= e.Index
+	return choose(isFirstCommit, lostCommitNote, "")
 }
 
 // These constants say how many of the last events of each kind an excerpt shows.
@@ -64,6 +76,7 @@ func excerpt(events string, f *Failure) string {
 	selectLast(excerptAnyEvents, func(string) bool { return true })
 	selectLast(excerptFaults, faultEvent.MatchString)
 	selectLast(excerptRaftEvents, raftEvent.MatchString)
+	selectLast(1, func(line string) bool { return strings.Contains(line, lostCommitNote) })
 	suspect := firstServer(f.Detail)
 	if suspect != "" {
 		selectLast(excerptSuspectEvents, func(line string) bool { return firstServer(line) == suspect })

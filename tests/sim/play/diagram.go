@@ -15,13 +15,13 @@ import (
 // Draw plays a script and draws it. The final logs and the failed check, if any, follow the diagram. With
 // recovery, all faults end after the script, and the cluster must become available again.
 func (s Script) Draw(withRecovery bool) (diagram string, f *sim.Failure) {
-	return s.draw(&Player{}, withRecovery, maxRowsOfALesson)
+	return s.draw(&Player{}, withRecovery, maxRowsOfALesson, nil)
 }
 
 // DrawLanes is like Draw with recovery. If promisesOnly is set, it skips the checks of rules inside a server
 // (see Player.PromisesOnly).
 func (s Script) DrawLanes(promisesOnly bool) (diagram string, f *sim.Failure) {
-	return s.draw(&Player{PromisesOnly: promisesOnly}, WithRecovery, maxRowsOfALesson)
+	return s.draw(&Player{PromisesOnly: promisesOnly}, WithRecovery, maxRowsOfALesson, nil)
 }
 
 // These constants limit the rows of one step, because servers with a bug may never stop sending. A lesson may
@@ -31,12 +31,13 @@ const (
 	maxRowsOfACounterexample = 50
 )
 
-func (s Script) draw(p *Player, withRecovery bool, maxRows int) (diagram string, f *sim.Failure) {
+// draw draws a script. notes has the remarks to draw under some transitions, by their numbers (see findings.go).
+func (s Script) draw(p *Player, withRecovery bool, maxRows int, notes map[int][]string) (diagram string, f *sim.Failure) {
 	if !s.startsWithCluster() {
 		return noCluster + "\n", nil
 	}
 	clusterCommand, commands := s[0], s[1:]
-	d := &drawing{title: clusterCommand}
+	d := &drawing{title: clusterCommand, notes: notes}
 	p.Watch = d.watch
 	output := p.Do(clusterCommand)
 	if p.Stage == nil { // The "cluster" command is invalid, and the output says why.
@@ -72,7 +73,9 @@ func (s Script) draw(p *Player, withRecovery bool, maxRows int) (diagram string,
 
 // Legend explains a diagram.
 const Legend = `│ follower  ┆ candidate  ┃ leader, nothing: down  ├──▶│ arrives  ├──╳│ is lost  ○ sends  ▪ saves
-F3 L3 C3 P3: a follower, leader, candidate or pre-candidate of term 3 does what the row says`
+F3 L3 C3 P3: a follower, leader, candidate or pre-candidate of term 3 does what the row says
+` + sim.MessageLegend + `
+In the logs, a number is an entry's term.  1.: known to be committed  [1]: replaced by a snapshot`
 
 // drawing turns the commands of a script, and the events that they cause, into a Diagram.
 type drawing struct {
@@ -80,6 +83,9 @@ type drawing struct {
 	title        string // the script's first command
 	undrawn      string // the current command, or "" once it has a row
 	commandCount int    // the number of commands so far, not counting the title
+
+	notes       map[int][]string // see draw
+	transitions int              // the number of transitions so far
 }
 
 // begin is called before each command but the first.
@@ -118,6 +124,12 @@ func (d *drawing) watch(e sim.StageEvent) {
 	isFailedCheck := e.Kind == sim.Broken
 	if !isSetup && !isFailedCheck {
 		d.drawEvent(e)
+	}
+	if e.Kind == sim.Transition {
+		d.transitions++
+		for _, note := range d.notes[d.transitions] {
+			d.addRow(Row{Margin: "  >>>", At: e.At.Number, Mark: MarkNote, Text: note})
+		}
 	}
 	if e.At.Number == noServer {
 		return

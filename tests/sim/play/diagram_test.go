@@ -87,7 +87,7 @@ func TestLongTextIsWrapped(t *testing.T) {
 func TestLongStepIsAbridged(t *testing.T) {
 	script := Script{"cluster 3", "run 300", "crash n1"}
 
-	diagram, _ := script.draw(&Player{}, WithoutRecovery, maxRowsOfACounterexample)
+	diagram, _ := script.draw(&Player{}, WithoutRecovery, maxRowsOfACounterexample, nil)
 
 	assert.Regexp(t, `(?s)run 300.*… \d+ rows are omitted.*crash n1`, diagram)
 	assert.Less(t, strings.Count(diagram, "\n"), 2*maxRowsOfACounterexample)

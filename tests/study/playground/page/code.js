@@ -55,7 +55,7 @@ export function drawEvents(chosen) {
 }
 
 // reportedAt returns the place of the call that traced an event. The pane shows that call only if the
-// event's rule has no place of its own (see tests/sim/play/places.go).
+// event's rule has no place of its own (see tests/sim/places.go).
 function reportedAt(event) {
   const [file, line] = event.src.split(':')
   return { file: `raft/${file}`, line }

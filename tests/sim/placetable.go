@@ -1,9 +1,9 @@
-package play
+package sim
 
 import "dbdb/raft"
 
-// This file lists the statement behind each of Raft's rules and each debug log line, so that the playground and
-// the timelines can point to the code. An entry names a file, a method in that file, and a part of the
+// This file lists the statement behind each of Raft's rules and each debug log line, so that failures, the
+// playground and the timelines can point to the code. An entry names a file, a method in that file, and a part of the
 // statement's text. places.go finds the line. If you change such a statement, make lint tells you
 // which entry to update.
 //
@@ -12,7 +12,7 @@ import "dbdb/raft"
 
 // ruleStatements has the statement that implements each rule. RuleLostEntries has none, because leaders
 // and followers follow it in different methods.
-var ruleStatements = map[raft.Rule]statement{
+var ruleStatements = map[raft.Rule]Statement{
 	raft.RuleApply:          {"raft/raft.go", "advanceLastApplied", "r.lastApplied +="},
 	raft.RuleHigherTerm:     {"raft/rules.go", "observeTerm", "r.currentTerm = "},
 	raft.RuleTimeout:        {"raft/election.go", "tickElection", "r.ElectionTimeout("},
@@ -72,9 +72,26 @@ var ruleStatements = map[raft.Rule]statement{
 	raft.RuleReadAtOnce:    {"raft/read.go", "ReadIndexAtOnce", "return r.commitIndex"},
 }
 
+// These keys of Places name functions that trace no rule of their own, but that a failure may point to.
+const (
+	PlaceOfLogComparison = "comparison of logs"
+	PlaceOfCopyCount     = "count of copies"
+	PlaceOfSuccess       = "successful reply"
+	placeOfSave          = "what to save"
+	placeOfWait          = "what waits for a save"
+)
+
+var helperStatements = map[string]Statement{
+	PlaceOfLogComparison: {"raft/rules.go", "isUpToDate", "a.LastLogTerm"},
+	PlaceOfCopyCount:     {"raft/leader.go", "majorityHas", "c.Quorum()"},
+	PlaceOfSuccess:       {"raft/leader.go", "handleSuccess", "r.matched("},
+	placeOfSave:          {"raft/save.go", "takeSave", "r.votedFor"},
+	placeOfWait:          {"raft/replica/replica.go", "save", "p.release("},
+}
+
 // logStatements has the statement behind each line that a server logs at debug level. A key names the
 // line's attribute "event", and the function that logs the line.
-var logStatements = map[string]statement{
+var logStatements = map[string]Statement{
 	"request in change":               {"httpapi/apply.go", "change", "s.cluster.Write("},
 	"condition in change":             {"httpapi/apply.go", "change", "failedCondition("},
 	"response in change":              {"httpapi/apply.go", "change", "setWriteHeaders("},

@@ -1,0 +1,209 @@
+package play
+
+import (
+	"fmt"
+	"strings"
+
+	"dbdb/raft"
+	"dbdb/tests/sim"
+)
+
+// This file finds the steps of a failing script that point at the bug, and the code that decided them.
+//
+// A check often fails long after the bug has struck. For example, a leader commits an entry too early, and the check
+// fails only at the innocent election that loses the entry. So the witness (witness.go) judges every transition
+// against the conditions of its rule.
+
+// transition is a rule that a server has followed in a script.
+type transition struct {
+	sim.StageEvent
+	number int // counts the script's transitions, from 1
+	step   int // the number of the command that caused it
+	fault  fault
+}
+
+// fault says how a transition contradicts its rule. Its zero value means that the transition is right.
+type fault struct {
+	text   string   // what the server did, and what speaks against it
+	places []string // the keys of the code that may be responsible (see sim.Places)
+}
+
+// findings are what a story points at.
+type findings struct {
+	// firstFault is the first transition that contradicts its rule, or nil. Later faults may be only its consequences.
+	firstFault *transition
+	lostEntry  raft.Index  // the committed entry that the failure loses, or 0
+	lostCommit *transition // the first commit of that entry, or nil
+	// These fields are the leads if there is no fault.
+	checked []string     // the keys of the code that the failed check guards (see sim.Places)
+	last    []transition // the last transitions before the failure, unless it comes only in the recovery
+}
+
+const maxLastRules = 4
+
+// investigate plays a script with its recovery, and examines the transitions of the script itself.
+func (s Script) investigate() findings {
+	var w witness
+	var all []transition
+	step := -1 // The "cluster" command is step 0.
+	p := &Player{Step: func(string) { step++ }}
+	isInScript := true
+	p.Watch = func(e sim.StageEvent) {
+		if !isInScript {
+			return
+		}
+		observed := w.observe(p.Stage, e)
+		if e.Kind != sim.Transition {
+			return
+		}
+		t := transition{StageEvent: e, number: len(all) + 1, step: step}
+		if p.Stage != nil {
+			t.fault = w.findFault(e, observed)
+		}
+		all = append(all, t)
+	}
+	p.play(s)
+	isInScript = false
+
+	var found findings
+	if p.failed() {
+		found.last = all[max(0, len(all)-maxLastRules):]
+	}
+	if failure := p.end(WithRecovery); failure != nil {
+		found.lostEntry = failure.LostEntry
+		found.checked = failure.Places()
+	}
+	for _, t := range all {
+		if t.fault.text != "" && found.firstFault == nil {
+			found.firstFault = &t
+		}
+		commitsLostEntry := t.Event.Rule == raft.RuleCommit && found.lostEntry > 0 && t.Event.Index >= found.lostEntry
+		if commitsLostEntry && found.lostCommit == nil {
+			found.lostCommit = &t
+		}
+	}
+	return found
+}
+
+// findFault judges a transition that the witness has just observed. Most rules have an Account, which has judged
+// them already.
+func (w *witness) findFault(e sim.StageEvent, observed Event) fault {
+	if observed.Account.IsFault {
+		return fault{observed.Account.Text, w.placesOf(e, observed.Decision)}
+	}
+	object := func(objection string, places ...string) fault {
+		return fault{although(e.Text, objection).Text, places}
+	}
+	own := string(e.Event.Rule)
+	request, isAppend := w.arrivals[e.At.Number].message.Body.(raft.AppendEntriesArgs)
+	switch e.Event.Rule {
+	case raft.RuleHigherTerm:
+		if vote := w.stage.State(e.At.Number).Vote; vote != "" {
+			return object(fmt.Sprintf("it keeps its vote for %s, which is of an earlier term", vote), own)
+		}
+	case raft.RuleNewLeader, raft.RuleLostElection:
+		if e.Event.Of < e.Event.Term {
+			return object(fmt.Sprintf("the request is of term %d, which is over", e.Event.Of), w.placeOfTermCheck(e))
+		}
+	case raft.RulePreVoteRefused:
+		if e.Event.Refusal.LastIndex > 0 && observed.Decision == nil {
+			return object("the candidate's log is not behind", sim.PlaceOfLogComparison)
+		}
+	case raft.RuleFollowCommit:
+		lastNew := request.PrevLogIndex + raft.Index(len(request.Entries))
+		if isAppend && e.Event.Index > min(lastNew, request.LeaderCommit) {
+			const format = "the request shows that the logs match only up to %d, and that the leader has committed up to %d"
+			return object(fmt.Sprintf(format, lastNew, request.LeaderCommit), own)
+		}
+	case raft.RuleMatch:
+		confirmed := w.confirmed[replication{e.At.Name, string(e.Event.Peer), e.Event.Term}]
+		for _, peer := range w.stage.State(e.At.Number).Peers {
+			if peer.Name == e.Event.Peer && peer.Match > confirmed {
+				action := fmt.Sprintf("sets the matchIndex of %s to %d", peer.Name, peer.Match)
+				objection := fmt.Sprintf("%s has confirmed its log only up to %d", peer.Name, confirmed)
+				return fault{although(action, objection).Text, []string{own, sim.PlaceOfSuccess}}
+			}
+		}
+	}
+	return fault{}
+}
+
+// placesOf returns the code that may be responsible for a transition whose Account tells of a fault. That is the
+// rule's own function, and the function that evaluates the condition in question. d may be nil.
+func (w *witness) placesOf(e sim.StageEvent, d *Decision) []string {
+	own := string(e.Event.Rule)
+	cause := w.arrivals[e.At.Number]
+	switch {
+	case d == nil && e.Event.Rule == raft.RuleVoteRefused: // The server has kept the vote of an earlier term.
+		return []string{string(raft.RuleHigherTerm)}
+	case d == nil:
+		return []string{own}
+	case d.Topic == topicCommits && d.Voters > 0: // The copies are no majority.
+		return []string{own, sim.PlaceOfCopyCount}
+	case d.Topic == topicCommits:
+		return []string{own}
+	case cause.message.Term < cause.before.Term:
+		return []string{w.placeOfTermCheck(e)}
+	case d.Topic == topicVotes && len(d.Entries) > 0: // The comparison of the logs is in question.
+		return []string{own, sim.PlaceOfLogComparison}
+	case d.Topic == topicChecks:
+		return []string{string(raft.RuleAppendMismatch)}
+	}
+	return []string{own}
+}
+
+// placeOfTermCheck returns the code that must reject the request behind a transition, if its term is over.
+func (w *witness) placeOfTermCheck(e sim.StageEvent) string {
+	switch w.arrivals[e.At.Number].message.Body.(type) {
+	case raft.RequestVoteArgs:
+		return string(raft.RuleVoteStaleTerm)
+	case raft.InstallSnapshotArgs:
+		return string(raft.RuleSnapshotStale)
+	}
+	return string(raft.RuleAppendStale)
+}
+
+// notes returns the remarks that a diagram draws under transitions, by their numbers.
+func (f findings) notes() map[int][]string {
+	notes := map[int][]string{}
+	if t := f.firstFault; t != nil {
+		notes[t.number] = append(notes[t.number], "BREAKS A RULE (see below)")
+	}
+	if t := f.lostCommit; t != nil {
+		notes[t.number] = append(notes[t.number], fmt.Sprintf("COMMITS ENTRY %d, WHICH IS LOST LATER", f.lostEntry))
+	}
+	return notes
+}
+
+// String describes each finding, with its code.
+func (f findings) String() string {
+	var b strings.Builder
+	if t := f.firstFault; t != nil {
+		fmt.Fprintf(&b, "\n%s\n", paragraph(fmt.Sprintf("Step %d breaks a rule: %s %s.", t.step, t.At.Name, t.fault.text)))
+		b.WriteString(cite(t.fault.places))
+	}
+	if t := f.lostCommit; t != nil {
+		fmt.Fprintf(&b, "\nStep %d commits the entry that is lost: %s %s.\n", t.step, t.At.Name, t.Text)
+	}
+	switch {
+	case f.firstFault != nil:
+	case len(f.checked) > 0:
+		b.WriteString("\nThis check concerns what a server saves, and what waits for the disk.\n" + cite(f.checked))
+	case len(f.last) > 0:
+		b.WriteString("\nThe last rules before the failure:\n")
+		for _, t := range f.last {
+			fmt.Fprintf(&b, "  %v  %s\n", t.StageEvent, t.Citation())
+		}
+	}
+	return b.String()
+}
+
+// cite returns a line for each of the places whose code is found.
+func cite(places []string) (lines string) {
+	for _, key := range places {
+		if citation := sim.Cite(key); citation != "" {
+			lines += "    decided in " + citation + "\n"
+		}
+	}
+	return lines
+}
