@@ -17,6 +17,7 @@ import (
 // campaign is the simulation of a range of seeds.
 type campaign struct {
 	began time.Time
+	seeds int // the number of seeds in the range
 
 	mu         sync.Mutex    // guards the following fields while the workers run
 	next       uint64        // the first seed that no worker has taken
@@ -30,6 +31,7 @@ type campaign struct {
 func newCampaign(firstSeed uint64, seeds int) *campaign {
 	return &campaign{
 		began: time.Now(),
+		seeds: seeds,
 		next:  firstSeed,
 		end:   firstSeed + uint64(seeds),
 		tally: verdict.Tally{Unit: "seeds of the core"},
@@ -115,8 +117,8 @@ func (c *campaign) summary() string {
 	reachedMarks := len(total.marks) - len(total.marks.missing())
 	virtual := time.Duration(total.Virtual) * time.Microsecond
 	speed := virtual.Seconds() / time.Since(c.began).Seconds()
-	return fmt.Sprintf("%d seeds, %d of %d marks, %.2f virtual hours, %.0f virtual seconds per second, "+
+	return fmt.Sprintf("%d of %d seeds, %d of %d marks, %.2f virtual hours, %.0f virtual seconds per second, "+
 		"%d events, %d writes, %d reads, %d failed",
-		c.tally.Runs, reachedMarks, len(total.marks), virtual.Hours(), speed,
+		c.tally.Runs, c.seeds, reachedMarks, len(total.marks), virtual.Hours(), speed,
 		total.Events, total.Writes, total.Reads, len(c.failed))
 }

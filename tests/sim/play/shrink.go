@@ -1,6 +1,8 @@
 package play
 
 import (
+	"fmt"
+	"io"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,6 +23,11 @@ import (
 // The budget limits the total number of commands that the search executes. It counts commands rather than time,
 // so that a script always shrinks to the same result.
 func (s Script) ShrinkWithin(budget int) (Script, *sim.Failure) {
+	return s.shrinkAloud(budget, io.Discard)
+}
+
+// shrinkAloud is like ShrinkWithin, but tells progress how far it has come.
+func (s Script) shrinkAloud(budget int, progress io.Writer) (Script, *sim.Failure) {
 	// A script that passes by itself may still fail in recovery, the phase after its last command in which all
 	// faults end. Recovery is expensive, so the search includes it only if the failure needs it.
 	original := s.Play(WithoutRecovery)
@@ -38,6 +45,15 @@ func (s Script) ShrinkWithin(budget int) (Script, *sim.Failure) {
 		failsLikeOriginal: func(candidate Script, withRecovery bool) bool {
 			return candidate.failsLike(original, withRecovery)
 		},
+	}
+	const reports = 5
+	reported := 0
+	sh.beforeAttempt = func() {
+		spent := budget - sh.budget
+		if due := spent * reports / budget; due > reported {
+			reported = due
+			fmt.Fprintf(progress, "  %d steps are left, after %d%% of the shrinker's budget.\n", sh.script.steps(), 100*due/reports)
+		}
 	}
 	sh.shrink()
 	return sh.script, sh.script.Play(sh.needsRecovery)
@@ -74,6 +90,8 @@ type shrinker struct {
 
 	// failsLikeOriginal plays a script, and reports whether it has the failure that the search must preserve.
 	failsLikeOriginal func(s Script, withRecovery bool) bool
+	// beforeAttempt, unless it is nil, is called before the search plays a script.
+	beforeAttempt func()
 }
 
 // shrink runs the passes, with the cheap and coarse passes first.
@@ -123,6 +141,9 @@ func (sh *shrinker) try(s Script) bool {
 	text := strings.Join(s, "\n")
 	if sh.tried[text] {
 		return false
+	}
+	if sh.beforeAttempt != nil {
+		sh.beforeAttempt()
 	}
 	sh.budget -= startCost + len(s)
 	if sh.needsRecovery {

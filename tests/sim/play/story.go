@@ -27,6 +27,8 @@ const (
 	maxSchedules   = 2000
 	enoughFailures = 20
 	maxAttempts    = 3
+
+	schedulesPerReport = 200
 )
 
 // story is a shrunk script, and its failure.
@@ -40,20 +42,19 @@ type story struct {
 }
 
 // findStory returns the shortest story that it can find for a failure, or nil if no script fails. own is the failed
-// run as a script, or nil if that script does not fail. findStory tells progress when it turns to schedules.
+// run as a script, or nil if that script does not fail. findStory tells progress how far it has come.
 func findStory(failure *sim.Failure, own Script, progress io.Writer) *story {
 	var best *story
 	isOwnLong := len(own) > maxShrinkable
 	if !isOwnLong {
-		best = shrinkToStory(own)
+		best = shrinkToStory(own, progress)
 	}
 	if best.isReadable() {
 		return best
 	}
 	fmt.Fprintf(progress, "That run gives no short script. Trying up to %d random scripts.\n", maxSchedules)
-	for _, s := range schedulesThatFailLike(failure) {
-		fmt.Fprintf(progress, "Shrinking a random script of %d commands.\n", len(s.script))
-		candidate := shrinkToStory(s.script)
+	for _, s := range schedulesThatFailLike(failure, progress) {
+		candidate := shrinkToStory(s.script, progress)
 		if candidate != nil {
 			candidate.schedule = s.seed
 		}
@@ -63,7 +64,7 @@ func findStory(failure *sim.Failure, own Script, progress io.Writer) *story {
 		}
 	}
 	if isOwnLong {
-		best = shorter(best, shrinkToStory(own))
+		best = shorter(best, shrinkToStory(own, progress))
 	}
 	return best
 }
@@ -79,8 +80,12 @@ func shorter(a, b *story) *story {
 }
 
 // shrinkToStory shrinks a script. It returns nil if the script does not fail.
-func shrinkToStory(s Script) *story {
-	short, failure := s.ShrinkWithin(storyBudget)
+func shrinkToStory(s Script, progress io.Writer) *story {
+	if s == nil {
+		return nil
+	}
+	fmt.Fprintf(progress, "Shrinking a script of %d commands.\n", len(s))
+	short, failure := s.shrinkAloud(storyBudget, progress)
 	if failure == nil {
 		return nil
 	}
@@ -101,9 +106,12 @@ type failedSchedule struct {
 
 // schedulesThatFailLike returns the most promising schedules whose failure is at least as grave as the wanted one.
 // A milder failure would understate what the code does wrong.
-func schedulesThatFailLike(wanted *sim.Failure) []failedSchedule {
+func schedulesThatFailLike(wanted *sim.Failure, progress io.Writer) []failedSchedule {
 	var failed []failedSchedule
 	for seed := uint64(1); seed <= maxSchedules && len(failed) < enoughFailures; seed++ {
+		if seed%schedulesPerReport == 0 {
+			fmt.Fprintf(progress, "  Trying script %d of at most %d. So far, %d have failed.\n", seed, maxSchedules, len(failed))
+		}
 		script, failure := new(Player).Schedule(seed, nil)
 		if failure == nil || wanted.Kind.IsGraverThan(failure.Kind) {
 			continue
