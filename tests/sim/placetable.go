@@ -76,6 +76,7 @@ var ruleStatements = map[raft.Rule]Statement{
 const (
 	PlaceOfLogComparison = "comparison of logs"
 	PlaceOfCopyCount     = "count of copies"
+	PlaceOfQuorum        = "size of a majority"
 	PlaceOfSuccess       = "successful reply"
 	placeOfSave          = "what to save"
 	placeOfWait          = "what waits for a save"
@@ -84,6 +85,7 @@ const (
 var helperStatements = map[string]Statement{
 	PlaceOfLogComparison: {"raft/rules.go", "isUpToDate", "a.LastLogTerm"},
 	PlaceOfCopyCount:     {"raft/leader.go", "majorityHas", "c.Quorum()"},
+	PlaceOfQuorum:        {"raft/configuration.go", "Quorum", "c.Voters()"},
 	PlaceOfSuccess:       {"raft/leader.go", "handleSuccess", "r.matched("},
 	placeOfSave:          {"raft/save.go", "takeSave", "r.votedFor"},
 	placeOfWait:          {"raft/replica/replica.go", "save", "p.release("},

@@ -101,6 +101,10 @@ func (w *witness) findFault(e sim.StageEvent, observed Event) fault {
 		if vote := w.stage.State(e.At.Number).Vote; vote != "" {
 			return object(fmt.Sprintf("it keeps its vote for %s, which is of an earlier term", vote), own)
 		}
+	case raft.RuleVoteGranted:
+		if w.stage.State(e.At.Number).Vote != e.Event.Peer {
+			return object("it has not recorded that vote in votedFor", own)
+		}
 	case raft.RuleNewLeader, raft.RuleLostElection:
 		if e.Event.Of < e.Event.Term {
 			return object(fmt.Sprintf("the request is of term %d, which is over", e.Event.Of), w.placeOfTermCheck(e))
@@ -136,16 +140,18 @@ func (w *witness) placesOf(e sim.StageEvent, d *Decision) []string {
 	switch {
 	case d == nil && e.Event.Rule == raft.RuleVoteRefused: // The server has kept the vote of an earlier term.
 		return []string{string(raft.RuleHigherTerm)}
+	case d == nil && e.Event.Rule == raft.RuleWonElection:
+		return []string{own, sim.PlaceOfQuorum}
 	case d == nil:
 		return []string{own}
 	case d.Topic == topicCommits && d.Voters > 0: // The copies are no majority.
-		return []string{own, sim.PlaceOfCopyCount}
+		return []string{own, sim.PlaceOfCopyCount, sim.PlaceOfQuorum}
 	case d.Topic == topicCommits:
 		return []string{own}
 	case cause.message.Term < cause.before.Term:
 		return []string{w.placeOfTermCheck(e)}
 	case d.Topic == topicVotes && len(d.Entries) > 0: // The comparison of the logs is in question.
-		return []string{own, sim.PlaceOfLogComparison}
+		return []string{sim.PlaceOfLogComparison, own}
 	case d.Topic == topicChecks:
 		return []string{string(raft.RuleAppendMismatch)}
 	}
@@ -180,7 +186,7 @@ func (f findings) String() string {
 	var b strings.Builder
 	if t := f.firstFault; t != nil {
 		fmt.Fprintf(&b, "\n%s\n", paragraph(fmt.Sprintf("Step %d breaks a rule: %s %s.", t.step, t.At.Name, t.fault.text)))
-		b.WriteString(cite(t.fault.places))
+		b.WriteString(cite("decided in", t.fault.places))
 	}
 	if t := f.lostCommit; t != nil {
 		fmt.Fprintf(&b, "\nStep %d commits the entry that is lost: %s %s.\n", t.step, t.At.Name, t.Text)
@@ -188,7 +194,7 @@ func (f findings) String() string {
 	switch {
 	case f.firstFault != nil:
 	case len(f.checked) > 0:
-		b.WriteString("\nThis check concerns what a server saves, and what waits for the disk.\n" + cite(f.checked))
+		b.WriteString("\nThis check concerns what a server saves, and what waits for the disk.\n" + cite("look at", f.checked))
 	case len(f.last) > 0:
 		b.WriteString("\nThe last rules before the failure:\n")
 		for _, t := range f.last {
@@ -198,11 +204,12 @@ func (f findings) String() string {
 	return b.String()
 }
 
-// cite returns a line for each of the places whose code is found.
-func cite(places []string) (lines string) {
+// cite returns a line for each of the places whose code is found. Only the first line begins with the label.
+func cite(label string, places []string) (lines string) {
 	for _, key := range places {
 		if citation := sim.Cite(key); citation != "" {
-			lines += "    decided in " + citation + "\n"
+			lines += "    " + label + " " + citation + "\n"
+			label = "or"
 		}
 	}
 	return lines
