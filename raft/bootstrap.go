@@ -46,7 +46,7 @@ func foundingConfiguration(members []Member) (Configuration, error) {
 			return Configuration{}, fmt.Errorf("an address of %q has more than %d bytes", m.ID, MaxAddrBytes)
 		case c.isMember(m.ID):
 			// Servers that share an ID would each count as that one voter, and could all lead at once.
-			return Configuration{}, fmt.Errorf("two members have the ID %q: give each server an ID of its own", m.ID)
+			return Configuration{}, fmt.Errorf("two members have the ID %q: give each server a unique ID", m.ID)
 		}
 		m.Role = Voter
 		c = c.with(m)

@@ -24,11 +24,11 @@ func TestSoleFounderLeadsAfterOneTick(t *testing.T) {
 
 func TestBootstrapRefusesMembersThatNoClusterCanHave(t *testing.T) {
 	for want, founders := range map[string][]Member{
-		`two members have the ID "a": give each server an ID of its own`: {{ID: "a", RaftAddr: "a:1"}, {ID: "b"}, {ID: "a", RaftAddr: "a:2"}},
-		`the ID "" must have 1 to 128 bytes`:                             {{ID: "a"}, {}},
-		`an address of "a" has more than 261 bytes`:                      {{ID: "a", HTTPAddr: strings.Repeat("x", MaxAddrBytes+1)}},
-		`a cluster must have 1 to 64 members, not 0`:                     nil,
-		`a cluster must have 1 to 64 members, not 65`:                    make([]Member, MaxMembers+1),
+		`two members have the ID "a": give each server a unique ID`: {{ID: "a", RaftAddr: "a:1"}, {ID: "b"}, {ID: "a", RaftAddr: "a:2"}},
+		`the ID "" must have 1 to 128 bytes`:                        {{ID: "a"}, {}},
+		`an address of "a" has more than 261 bytes`:                 {{ID: "a", HTTPAddr: strings.Repeat("x", MaxAddrBytes+1)}},
+		`a cluster must have 1 to 64 members, not 0`:                nil,
+		`a cluster must have 1 to 64 members, not 65`:               make([]Member, MaxMembers+1),
 	} {
 		require.PanicsWithError(t, "raft: Bootstrap: "+want, func() { Bootstrap(founders...) })
 	}
