@@ -65,22 +65,29 @@ func TestNodesLogTheSameFingerprintForEachRotationStep(t *testing.T) {
 	})
 }
 
-// A token may be followed by permissions, such as read:config/. A token without any is a full token, which may do
-// everything.
-func TestReloadWarnsOnceAboutAScopedTokenThatHasBecomeFull(t *testing.T) {
+// Without a cluster key, a fingerprint omits the tokens that dbdb has not generated.
+func TestNodeLogsAReloadThatLeavesTheFingerprintUnchanged(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
-		const token = "0b9d6a52-7f1e-4c38-9a44-d2e86b1c05f7"
-		tokenFile := testkit.TempFile(t, "tokens", token+" read:config/\n")
+		tokenFile := testkit.TempFile(t, "tokens", "admin-4f1c9a7e4f1c\n")
 		n := m.newNode("node1").start("--bootstrap", "--token-file", tokenFile).awaitReady()
 
-		testkit.WriteFile(t, tokenFile, "# apps\n"+token+"\n")
-		time.Sleep(5 * reloadInterval) // Later reloads must not repeat the warning.
+		testkit.WriteFile(t, tokenFile, "hunter2-7c41d07c41\n")
+		time.Sleep(5 * reloadInterval) // Later reloads must not repeat the message.
 
-		// The warning follows the message about the reload. Without a cluster key, a fingerprint omits the tokens
-		// that dbdb has not generated.
-		log := n.log.String()
-		assert.Regexp(t, `which omits 1 not made by .*\n.*now has full access.* line=2\n`, log)
-		assert.Equal(t, 1, strings.Count(log, "now has full access"))
+		assert.Equal(t, 2, strings.Count(n.log.String(), "which omits 1 not made by"))
+	})
+}
+
+func TestLinkToTheNullDeviceRevokesAllTokens(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		tokenFile := writeKey(t)
+		n := m.newNode("node1").start("--bootstrap", "--token-file", tokenFile).awaitReady()
+
+		require.NoError(t, os.Remove(tokenFile))
+		require.NoError(t, os.Symlink(os.DevNull, tokenFile))
+		time.Sleep(11 * reloadInterval) // An empty file revokes the tokens at its tenth reload.
+
+		assert.Contains(t, n.log.String(), "all tokens of --token-file are revoked")
 	})
 }
 
@@ -109,7 +116,7 @@ func TestKeyOnAPipeDoesNotStopTheReloadOfTokens(t *testing.T) {
 }
 
 // A container that mounts a single file keeps seeing the old file after the host replaces it, so a revoked secret
-// would stay valid. A node warns of such a stale mount, but only for the files that are listed in SecretPaths.
+// would stay valid. A node notices such a stale mount, but only for the files that are listed in SecretPaths.
 func TestEverySecretFileIsCheckedForAStaleMount(t *testing.T) {
 	cert, key := writeCertificate(t, t.TempDir())
 	paths := map[string]string{

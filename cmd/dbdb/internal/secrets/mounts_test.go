@@ -1,6 +1,7 @@
-package secrets_test
+package secrets
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -9,75 +10,97 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dbdb/cmd/dbdb/dbdbtest"
-	"dbdb/cmd/dbdb/internal/server"
 	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 )
 
-// Mounting needs root, so the test writes a mount table in Linux's format instead. Linux appends "//deleted"
-// to the source of a mount whose file was replaced. The node reaches its token file through a symbolic link.
-func TestNodeWarnsOnceIfTheHostReplacesAMountedFile(t *testing.T) {
-	const file, directory = "my tokens", "."
-	for _, tc := range []struct {
-		name, mountPoint string
-		before, after    string // the mount's source
-		warnings         int
-	}{
-		{
-			name: "replaced", mountPoint: file,
-			before: "/etc/tokens", after: "/etc/tokens//deleted", warnings: 1,
-		},
-		{
-			name: "replaced before the start", mountPoint: file,
-			before: "/etc/tokens//deleted", after: "/etc/tokens//deleted", warnings: 1,
-		},
-		{
-			name: "kept as a backup", mountPoint: file,
-			before: "/etc/tokens", after: "/etc/tokens~", warnings: 1,
-		},
-		{
-			name: "edited in place", mountPoint: file,
-			before: "/etc/tokens", after: "/etc/tokens", warnings: 0,
-		},
-		{
-			name: "another file is replaced", mountPoint: "other",
-			before: "/etc/other", after: "/etc/other//deleted", warnings: 0,
-		},
-		{
-			name: "its directory is mounted", mountPoint: directory,
-			before: "/etc/dbdb", after: "/etc/renamed", warnings: 0,
-		},
+// Mounting needs root, so these tests write a mount table in Linux's format instead. Linux appends "//deleted"
+// to the source of a mount whose file was replaced. The node reaches its secret through a symbolic link.
+
+// The mount points are relative to the secret's directory.
+const theFile, itsDirectory = "my secret", "."
+
+// hostChange is a change on the host, as a container sees it.
+type hostChange struct {
+	mountPoint    string
+	before, after string // the mount's source
+}
+
+// watchDuring watches the file of a flag during a change. It returns the number of warnings, and the error that would
+// end the node.
+func watchDuring(t *testing.T, flag string, change hostChange) (warnings int, err error) {
+	dir, err := filepath.EvalSymlinks(filepath.Dir(testkit.TempFile(t, theFile, "secret\n")))
+	require.NoError(t, err)
+	link, table := filepath.Join(dir, "link"), filepath.Join(dir, "mountinfo")
+	require.NoError(t, os.Symlink(theFile, link))
+	mount := func(source string) {
+		mountPoint := strings.ReplaceAll(filepath.Join(dir, change.mountPoint), " ", `\040`)
+		line := fmt.Sprintf("61 25 8:1 %s %s rw - ext4 /dev/sda1 rw\n", source, mountPoint)
+		testkit.WriteFile(t, table, "25 1 0:40 / / rw - overlay overlay rw\n"+line)
+	}
+
+	var log testkit.Buffer
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second) // Watch polls every second, so it could repeat a warning.
+		defer cancel()
+		mount(change.before)
+		var g errgroup.Group
+		Watch(ctx, &g, Options{Paths: map[string]string{flag: link}, MountTable: table, Logger: log.Logger()})
+		synctest.Wait()
+		mount(change.after)
+		err = g.Wait()
+	})
+	return strings.Count(log.String(), `WARN msg="`+flag+` was replaced`), err
+}
+
+var replacements = map[string]hostChange{
+	"file replaced":                  {mountPoint: theFile, before: "/etc/secret", after: "/etc/secret//deleted"},
+	"file replaced before the start": {mountPoint: theFile, before: "/etc/secret//deleted", after: "/etc/secret//deleted"},
+	"file kept as a backup":          {mountPoint: theFile, before: "/etc/secret", after: "/etc/secret~"},
+	"directory deleted":              {mountPoint: itsDirectory, before: "/etc/dbdb", after: "/etc/dbdb//deleted"},
+	"directory kept as a backup":     {mountPoint: itsDirectory, before: "/etc/dbdb", after: "/etc/dbdb.old"},
+}
+
+func TestReplacedMountOfASecretThatGrantsAccessEndsTheNode(t *testing.T) {
+	for _, flag := range []string{"--token-file", "--cluster-key"} {
+		for name, change := range replacements {
+			_, err := watchDuring(t, flag, change)
+
+			assert.ErrorContains(t, err, flag+" may still allow what you have revoked: restart the container", name)
+		}
+	}
+}
+
+func TestReplacedMountOfACertificateCausesOneWarning(t *testing.T) {
+	for name, change := range replacements {
+		warnings, err := watchDuring(t, "--tls-cert", change)
+
+		assert.NoError(t, err, name)
+		assert.Equal(t, 1, warnings, name)
+	}
+}
+
+func TestRenamedFolderAboveAMountCausesOneWarning(t *testing.T) {
+	change := hostChange{mountPoint: theFile, before: "/srv/shop/secret", after: "/srv/store/secret"}
+
+	warnings, err := watchDuring(t, "--token-file", change)
+
+	assert.NoError(t, err)
+	assert.Equal(t, 1, warnings)
+}
+
+func TestCurrentMountCausesNoMessage(t *testing.T) {
+	for name, change := range map[string]hostChange{
+		"edited in place":          {mountPoint: theFile, before: "/etc/secret", after: "/etc/secret"},
+		"replaced in a directory":  {mountPoint: itsDirectory, before: "/etc/dbdb", after: "/etc/dbdb"},
+		"another file is replaced": {mountPoint: "other", before: "/etc/other", after: "/etc/other//deleted"},
 	} {
-		t.Run(tc.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				tokenFile := testkit.TempFile(t, file, "secret\n")
-				dir, err := filepath.EvalSymlinks(filepath.Dir(tokenFile))
-				require.NoError(t, err)
-				link, table := filepath.Join(dir, "link"), filepath.Join(dir, "mountinfo")
-				require.NoError(t, os.Symlink(file, link))
-				mount := func(source string) {
-					mountPoint := strings.ReplaceAll(filepath.Join(dir, tc.mountPoint), " ", `\040`)
-					line := fmt.Sprintf("61 25 8:1 %s %s rw - ext4 /dev/sda1 rw\n", source, mountPoint)
-					testkit.WriteFile(t, table, "25 1 0:40 / / rw - overlay overlay rw\n"+line)
-				}
+		warnings, err := watchDuring(t, "--token-file", change)
 
-				mount(tc.before)
-				var log testkit.Buffer
-				dbdbtest.NewVirtual(t, 1, func(cfg *server.Config) {
-					cfg.SecretPaths = map[string]string{"--token-file": link}
-					cfg.MountTable = table
-					cfg.Logger = log.Logger()
-				})
-				synctest.Wait()
-
-				mount(tc.after)
-				time.Sleep(3 * time.Second) // The node polls every second, so it has time to repeat a warning.
-
-				assert.Equal(t, tc.warnings, strings.Count(log.String(), `WARN msg="--token-file was replaced`))
-			})
-		})
+		assert.NoError(t, err, name)
+		assert.Zero(t, warnings, name)
 	}
 }

@@ -14,6 +14,20 @@ type Fingerprint struct {
 	Omitted int // the number of tokens whose text does not affect Sum
 }
 
+// A Grant is the meaning of a line, whatever its formatting.
+type Grant struct{ token, scope string }
+
+// Grants returns the enabled tokens and their permissions, in order.
+func (f *File) Grants() (grants []Grant) {
+	t := f.current.Load()
+	for _, l := range t.lines {
+		if t.permissions[hash(l.token)] != nil {
+			grants = append(grants, Grant{l.token, l.permissions.Scope()})
+		}
+	}
+	return grants
+}
+
 // Fingerprint digests the enabled tokens and their permissions, in order.
 //
 // A plain hash would let a reader of the log test guesses offline, and neither truncating it nor slowing it
@@ -23,9 +37,8 @@ type Fingerprint struct {
 func (f *File) Fingerprint(key *rpc.Key) Fingerprint {
 	var fingerprint Fingerprint
 	var canonical []byte // the file without its comments and formatting
-	for _, line := range f.current.Load().enabled() {
+	for _, grant := range f.Grants() {
 		fingerprint.Tokens++
-		grant := line.grant() // the line's token and permissions
 		if key == nil && !rpc.IsSecret(grant.token) {
 			grant.token = ""
 			fingerprint.Omitted++

@@ -34,11 +34,6 @@ type line struct {
 	err         error
 }
 
-// grant is the meaning of a line, whatever its formatting.
-type grant struct{ token, scope string }
-
-func (l line) grant() grant { return grant{l.token, l.permissions.Scope()} }
-
 // parse returns the lines that are not blank or comments.
 func parse(text string) (lines []line) {
 	for k, text := range strings.Split(text, "\n") {

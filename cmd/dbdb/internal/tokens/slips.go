@@ -1,6 +1,7 @@
 package tokens
 
 import (
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"regexp"
@@ -9,7 +10,7 @@ import (
 // This file rejects the lines on which a slip would grant access. A word alone on its line is a full token, so
 // without these rules a heading such as "[apps]" would be a password that anyone can guess.
 //
-// The package's preinstall script repeats the rules, because it runs before the new binary is unpacked.
+// The package's preinstall script repeats the rules for a start, because it runs before the new binary is unpacked.
 
 var (
 	// alphabet is the syntax of a bearer token in RFC 6750, §2.1.
@@ -29,6 +30,8 @@ var (
 	errMisplaced    = errors.New("write the token first, then a space, then its permissions on the same line")
 	errCommentedOut = errors.New("all permissions are commented out, which would give the token full access: " +
 		"remove the #, or the comment, or the whole line")
+	errWidened = errors.New("the token has lost all its permissions, so the node's next start would give it full access: " +
+		"put them back, or delete the line. For full access, generate a new token")
 )
 
 // hasTokenForm reports whether a word may be a token. Random text of 16 characters nearly always has a digit, which
@@ -39,10 +42,11 @@ func hasTokenForm(word string) bool {
 	return alphabet.MatchString(word) && (fitsWithDigit || fitsWithLetter)
 }
 
-// rejectSlips invalidates each line that breaks a rule of this file.
-func rejectSlips(lines []line) {
+// rejectSlips invalidates each line that breaks a rule of this file. wasFull is the field of a [table].
+func rejectSlips(lines []line, wasFull map[[sha256.Size]byte]bool) {
 	for k := range lines {
 		l := &lines[k]
+		hadFullAccess, isKnown := wasFull[hash(l.token)]
 		switch {
 		case leadingPermission.MatchString(l.text) && k > 0:
 			// The permission may have wrapped from the line above. Disable that line's token, which could
@@ -54,6 +58,8 @@ func rejectSlips(lines []line) {
 			l.err = errForm
 		case l.permissions.Full && commentedPermission.MatchString(l.comment):
 			l.err = errCommentedOut
+		case l.permissions.Full && isKnown && !hadFullAccess:
+			l.err = errWidened
 		}
 	}
 }

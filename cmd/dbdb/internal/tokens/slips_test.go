@@ -10,6 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// A scoped token is followed by permissions, such as "read:a/". A full token has no such list, and may do everything.
+const root, app = "4f1c9a7e4f1c9a7e", "7c41d07c41d07c41"
+
 func openStrictly(t *testing.T, text string) (*File, error) {
 	return OpenStrict(testkit.TempFile(t, "tokens", text))
 }
@@ -97,4 +100,47 @@ func TestMisspelledPermissionOnTheNextLineDoesNotWidenItsToken(t *testing.T) {
 
 	assert.NotNil(t, f.Permissions(root))
 	assert.Nil(t, f.Permissions(app))
+}
+
+// afterEdits starts with the first version of a file, reloads each later version, and returns the last result.
+func afterEdits(t *testing.T, versions []string) (*File, error) {
+	f, err := openStrictly(t, versions[0]+"\n")
+	require.NoError(t, err)
+	for _, text := range versions[1:] {
+		testkit.WriteFile(t, f.path, text+"\n")
+		err = f.Read()
+	}
+	return f, err
+}
+
+const appIsScoped, appIsFull = root + "\n" + app + " read:a/", root + "\n" + app
+
+// An operator may take a token without permissions for one that may do nothing.
+func TestScopedTokenDoesNotBecomeFullAtAReload(t *testing.T) {
+	for name, versions := range map[string][]string{
+		"permissions deleted":      {appIsScoped, appIsFull},
+		"reloaded again":           {appIsScoped, appIsFull, appIsFull},
+		"disabled by a typo first": {appIsScoped, appIsFull + " raed:a/", appIsFull},
+		"removed first":            {appIsScoped, root, appIsFull},
+		"all tokens revoked first": {appIsScoped, "# none", "# none", appIsFull},
+	} {
+		f, err := afterEdits(t, versions)
+
+		assert.ErrorContains(t, err, "line 2: the token has lost all its permissions", name)
+		assert.Nil(t, f.Permissions(app), name)
+		assert.NotNil(t, f.Permissions(root), name)
+	}
+}
+
+func TestReloadGivesFullAccessToANewTokenOrToOneThatHadIt(t *testing.T) {
+	for name, versions := range map[string][]string{
+		"new token":                {root, appIsFull},
+		"new token after a typo":   {root, appIsFull + " raed:a/", appIsFull},
+		"limited by mistake first": {appIsFull, appIsScoped, appIsFull},
+	} {
+		f, err := afterEdits(t, versions)
+
+		require.NoError(t, err, name)
+		assert.True(t, f.Permissions(app).Full, name)
+	}
 }

@@ -10,44 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// These tests check what a node logs about its token file: a warning about a likely mistake, and a fingerprint
-// with which operators compare nodes. A scoped token is followed by permissions, such as "read:a/". A full
-// token has no such list, and may do everything.
-
-const root, app = "4f1c9a7e4f1c9a7e", "7c41d07c41d07c41"
-
-// warningsOfLast loads each text in turn, and returns the lines of the last one that cause a warning.
-func warningsOfLast(t *testing.T, texts ...string) (warnings []int) {
-	f, err := openText(t, texts[0])
-	require.NoError(t, err)
-	var audit Audit
-	for _, text := range texts {
-		testkit.WriteFile(t, f.path, text+"\n")
-		_ = f.Read()
-		_, warnings = audit.Review(f)
-	}
-	return warnings
-}
-
-func TestScopedTokenThatBecomesFullIsWarnedAboutOnce(t *testing.T) {
-	const scoped, full = root + "\n" + app + " read:a/", root + "\n" + app
-	warning := []int{2}
-	for name, tc := range map[string]struct {
-		versions []string // the successive contents of the file
-		want     []int
-	}{
-		"permissions deleted":       {versions: []string{scoped, full}, want: warning},
-		"disabled by a typo first":  {versions: []string{scoped, full + " raed:a/", full}, want: warning},
-		"removed first":             {versions: []string{scoped, root, full}, want: warning},
-		"made full a second time":   {versions: []string{scoped, full, scoped, full}, want: warning},
-		"moved after the warning":   {versions: []string{scoped, full, "# moved down\n" + full}, want: nil},
-		"full token becomes scoped": {versions: []string{full, scoped}, want: nil},
-	} {
-		warnings := warningsOfLast(t, tc.versions...)
-
-		assert.Equal(t, tc.want, warnings, name)
-	}
-}
+// These tests check the fingerprint that a node logs, with which operators compare the nodes' token files.
 
 func newKey(t *testing.T) *rpc.Key {
 	path := testkit.TempFile(t, "key", rpc.NewSecret())
