@@ -151,6 +151,25 @@ func TestLeftoverNodeReportsTheRecoveredCluster(t *testing.T) {
 	}
 }
 
+func TestSecondSurvivorIsNotRecoveredWhileTheFirstRuns(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		nodes := m.twoSurvivorsOfFive()
+		first, second := nodes[0], nodes[1]
+		code, _, stderr := first.runRecover("--yes")
+		require.Zero(t, code, stderr)
+		first.start().awaitReady()
+
+		code, _, stderr = second.runRecover("--yes")
+
+		assert.Equal(t, exitData, code)
+		assert.Contains(t, stderr, "node1 has already been recovered")
+
+		first.shutDown()
+		code, _, stderr = second.runRecover("--yes")
+		assert.Zero(t, code, "the message's way out must work: %s", stderr)
+	})
+}
+
 // grownCluster returns a stopped cluster of five nodes whose --peers listed only the first three. Those three have
 // lost their data.
 func (m *machine) grownCluster() (nodes []*testNode) {

@@ -191,7 +191,13 @@ func leftover(position int, specs []Flag, given []string) error {
 func ParseEnv(specs []Flag, given []string, env Environment) error {
 	for _, spec := range specs {
 		value := env.Get(spec.env())
-		if spec.NoEnv || value == "" || slices.Contains(given, spec.Name) {
+		if spec.NoEnv || slices.Contains(given, spec.Name) {
+			continue
+		}
+		if value == "" {
+			if name, found := env.misspelling(spec.env()); found {
+				return fmt.Errorf("%s is set, but the variable for %v is %s: rename it, or unset it", name, spec, spec.env())
+			}
 			continue
 		}
 		if err := spec.Set(value); err != nil {
@@ -234,6 +240,18 @@ func (e Environment) Get(name string) string {
 		return ""
 	}
 	return e[name]
+}
+
+// misspelling finds a variable that is set, and differs from name only in its underscores. Ignoring DBDB_DATADIR would
+// put the data elsewhere, and ignoring DBDB_TOKENFILE would admit every local user.
+func (e Environment) misspelling(name string) (other string, found bool) {
+	letters := func(name string) string { return strings.ReplaceAll(name, "_", "") }
+	for other := range e {
+		if e.Get(other) != "" && letters(other) == letters(name) {
+			return other, true
+		}
+	}
+	return "", false
 }
 
 // OfServices lists, as NAME=value, the variables of flags that Kubernetes has set for a Service.

@@ -21,12 +21,13 @@ import (
 // to the source of a mount whose file was replaced. The node reaches its secret through a symbolic link.
 
 // The mount points are relative to the secret's directory.
-const theFile, itsDirectory = "my secret", "."
+const theFile, itsDirectory, folderAbove = "my secret", ".", ".."
 
 // hostChange is a change on the host, as a container sees it.
 type hostChange struct {
 	mountPoint    string
 	before, after string // the mount's source
+	isUndone      bool   // whether the host undoes the change after 5 s
 }
 
 // watchDuring watches the file of a flag during a change. It returns the number of warnings, and the error that would
@@ -44,22 +45,28 @@ func watchDuring(t *testing.T, flag string, change hostChange) (warnings int, er
 
 	var log testkit.Buffer
 	synctest.Test(t, func(t *testing.T) {
-		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second) // Watch polls every second, so it could repeat a warning.
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		mount(change.before)
 		var g errgroup.Group
 		Watch(ctx, &g, Options{Paths: map[string]string{flag: link}, MountTable: table, Logger: log.Logger()})
 		synctest.Wait()
 		mount(change.after)
+		if change.isUndone {
+			time.Sleep(5 * time.Second)
+			mount(change.before)
+		}
 		err = g.Wait()
 	})
-	return strings.Count(log.String(), `WARN msg="`+flag+` was replaced`), err
+	return strings.Count(log.String(), "cannot see a new "+flag), err
 }
 
 var replacements = map[string]hostChange{
 	"file replaced":                  {mountPoint: theFile, before: "/etc/secret", after: "/etc/secret//deleted"},
 	"file replaced before the start": {mountPoint: theFile, before: "/etc/secret//deleted", after: "/etc/secret//deleted"},
 	"file kept as a backup":          {mountPoint: theFile, before: "/etc/secret", after: "/etc/secret~"},
+	"file moved to another folder":   {mountPoint: theFile, before: "/etc/secret", after: "/etc/old/secret"},
+	"folder above replaced":          {mountPoint: folderAbove, before: "/etc/shop", after: "/etc/shop.old"},
 	"directory deleted":              {mountPoint: itsDirectory, before: "/etc/dbdb", after: "/etc/dbdb//deleted"},
 	"directory kept as a backup":     {mountPoint: itsDirectory, before: "/etc/dbdb", after: "/etc/dbdb.old"},
 }
@@ -69,7 +76,7 @@ func TestReplacedMountOfASecretThatGrantsAccessEndsTheNode(t *testing.T) {
 		for name, change := range replacements {
 			_, err := watchDuring(t, flag, change)
 
-			assert.ErrorContains(t, err, flag+" may still allow what you have revoked: restart the container", name)
+			assert.ErrorContains(t, err, "cannot see a new "+flag, name)
 		}
 	}
 }
@@ -83,8 +90,8 @@ func TestReplacedMountOfACertificateCausesOneWarning(t *testing.T) {
 	}
 }
 
-func TestRenamedFolderAboveAMountCausesOneWarning(t *testing.T) {
-	change := hostChange{mountPoint: theFile, before: "/srv/shop/secret", after: "/srv/store/secret"}
+func TestMoveThatIsSoonUndoneCausesOnlyAWarning(t *testing.T) {
+	change := hostChange{mountPoint: theFile, before: "/etc/secret", after: "/etc/secret~", isUndone: true}
 
 	warnings, err := watchDuring(t, "--token-file", change)
 

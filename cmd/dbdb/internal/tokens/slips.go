@@ -42,11 +42,11 @@ func hasTokenForm(word string) bool {
 	return alphabet.MatchString(word) && (fitsWithDigit || fitsWithLetter)
 }
 
-// rejectSlips invalidates each line that breaks a rule of this file. wasFull is the field of a [table].
-func rejectSlips(lines []line, wasFull map[[sha256.Size]byte]bool) {
+// rejectSlips invalidates each line that breaks a rule of this file. wasScoped has the hashes of the scoped tokens of
+// earlier versions.
+func rejectSlips(lines []line, wasScoped map[[sha256.Size]byte]bool) {
 	for k := range lines {
 		l := &lines[k]
-		hadFullAccess, isKnown := wasFull[hash(l.token)]
 		switch {
 		case leadingPermission.MatchString(l.text) && k > 0:
 			// The permission may have wrapped from the line above. Disable that line's token, which could
@@ -58,7 +58,7 @@ func rejectSlips(lines []line, wasFull map[[sha256.Size]byte]bool) {
 			l.err = errForm
 		case l.permissions.Full && commentedPermission.MatchString(l.comment):
 			l.err = errCommentedOut
-		case l.permissions.Full && isKnown && !hadFullAccess:
+		case l.permissions.Full && wasScoped[hash(l.token)]:
 			l.err = errWidened
 		}
 	}

@@ -121,6 +121,7 @@ func TestScopedTokenDoesNotBecomeFullAtAReload(t *testing.T) {
 		"permissions deleted":      {appIsScoped, appIsFull},
 		"reloaded again":           {appIsScoped, appIsFull, appIsFull},
 		"disabled by a typo first": {appIsScoped, appIsFull + " raed:a/", appIsFull},
+		"full at first":            {appIsFull, appIsScoped, appIsFull},
 		"removed first":            {appIsScoped, root, appIsFull},
 		"all tokens revoked first": {appIsScoped, "# none", "# none", appIsFull},
 	} {
@@ -132,15 +133,27 @@ func TestScopedTokenDoesNotBecomeFullAtAReload(t *testing.T) {
 	}
 }
 
-func TestReloadGivesFullAccessToANewTokenOrToOneThatHadIt(t *testing.T) {
+func TestReloadGivesFullAccessToANewToken(t *testing.T) {
 	for name, versions := range map[string][]string{
-		"new token":                {root, appIsFull},
-		"new token after a typo":   {root, appIsFull + " raed:a/", appIsFull},
-		"limited by mistake first": {appIsFull, appIsScoped, appIsFull},
+		"new token":              {root, appIsFull},
+		"new token after a typo": {root, appIsFull + " raed:a/", appIsFull},
 	} {
 		f, err := afterEdits(t, versions)
 
 		require.NoError(t, err, name)
 		assert.True(t, f.Permissions(app).Full, name)
 	}
+}
+
+// A reload may catch the file between a new token and its permissions.
+func TestNewFullTokenWithoutANewlineWaitsForTheNextReload(t *testing.T) {
+	f, err := openStrictly(t, root+"\n")
+	require.NoError(t, err)
+	testkit.WriteFile(t, f.path, appIsFull)
+
+	require.NoError(t, f.Read())
+	assert.Nil(t, f.Permissions(app))
+
+	require.NoError(t, f.Read())
+	assert.NotNil(t, f.Permissions(app))
 }
