@@ -170,6 +170,20 @@ func TestSecondSurvivorIsNotRecoveredWhileTheFirstRuns(t *testing.T) {
 	})
 }
 
+// A recovery that crashes may have saved the new cluster ID, but not yet the new configuration.
+func TestInterruptedRecoveryDoesNotTakeAnOldNodeForARecoveredOne(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		nodes := m.twoSurvivorsOfFive()
+		interrupted, old := nodes[0], nodes[1]
+		interrupted.withData(func(dir *wal.Dir) error { return dir.SetCluster("0123456789abcdef", false) })
+		old.start().awaitLog("starts a pre-vote")
+
+		code, _, stderr := interrupted.runRecover("--yes")
+
+		assert.Zero(t, code, stderr)
+	})
+}
+
 // grownCluster returns a stopped cluster of five nodes whose --peers listed only the first three. Those three have
 // lost their data.
 func (m *machine) grownCluster() (nodes []*testNode) {
