@@ -50,8 +50,7 @@ func TestElectionWithoutATimeoutIsLoggedWithItsReason(t *testing.T) {
 		"the leader's process ends": {
 			nodes: 3,
 			causeElection: func(_ *testing.T, c *cluster, leader, follower *Node) {
-				c.network.Disconnect(leader)
-				follower.PeerDown(leader.Status().ID)
+				c.reportDead(leader, follower)
 			},
 			wantPattern: "FOLLOWER starts a pre-vote because its leader LEADER is down",
 		},
@@ -92,6 +91,15 @@ func TestElectionWithoutATimeoutIsLoggedWithItsReason(t *testing.T) {
 	}
 }
 
+// reportDead disconnects the leader, and tells the followers that its process has ended.
+func (c *cluster) reportDead(leader *Node, followers ...*Node) {
+	c.network.Disconnect(leader)
+	synctest.Wait() // A heartbeat that is still in flight would undo the report.
+	for _, follower := range followers {
+		follower.PeerDown(leader.Status().ID)
+	}
+}
+
 // The voter's disk delays its vote, so the candidate's first election times out. The log must give that timeout,
 // and not the leader's death, as the reason for the next pre-vote.
 func TestDeadLeaderExplainsOnlyTheFirstPreVote(t *testing.T) {
@@ -105,9 +113,7 @@ func TestDeadLeaderExplainsOnlyTheFirstPreVote(t *testing.T) {
 		candidate, voter := followers[0], followers[1]
 		diskOf(voter).setSaveTime(voteDelay)
 
-		c.network.Disconnect(leader)
-		candidate.PeerDown(leader.Status().ID)
-		voter.PeerDown(leader.Status().ID)
+		c.reportDead(leader, candidate, voter)
 		time.Sleep(voteDelay - 100*time.Millisecond)
 
 		leaderDownLines := strings.Count(logs.String(), nameOf(candidate)+" starts a pre-vote because its leader")
