@@ -159,8 +159,12 @@ func TestSecondSurvivorIsNotRecoveredWhileTheFirstRuns(t *testing.T) {
 		require.Zero(t, code, stderr)
 		first.start().awaitReady()
 
+		planCode, plan, planStderr := second.runRecover()
 		code, _, stderr = second.runRecover("--yes")
 
+		assert.Equal(t, exitData, planCode)
+		assert.Contains(t, plan, "last log entry:")
+		assert.Equal(t, stderr, planStderr)
 		assert.Equal(t, exitData, code)
 		assert.Contains(t, stderr, "node1 has already been recovered")
 
@@ -170,17 +174,46 @@ func TestSecondSurvivorIsNotRecoveredWhileTheFirstRuns(t *testing.T) {
 	})
 }
 
-// A recovery that crashes may have saved the new cluster ID, but not yet the new configuration.
-func TestInterruptedRecoveryDoesNotTakeAnOldNodeForARecoveredOne(t *testing.T) {
+// interruptRecovery leaves the data as a recovery does that crashes after it has saved the new cluster ID, but before
+// it has saved the new configuration.
+func (n *testNode) interruptRecovery() {
+	n.withData(func(dir *wal.Dir) error {
+		err := dir.SetNotes(wal.Notes{Replaces: []string{dir.Identity().Cluster}})
+		if err != nil {
+			return err
+		}
+		return dir.SetCluster("0123456789abcdef", false)
+	})
+}
+
+func TestInterruptedRecoveryIsNotRepeatedBesideItsOldCluster(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		nodes := m.newNodes(3)
+		startAll(nodes, peersFlag(nodes...))
+		awaitOneCluster(t, nodes...)
+		shutDownAll(nodes...)
+		nodes[0].interruptRecovery()
+		startAll(nodes[1:])
+		nodes[1].awaitReady()
+
+		code, _, stderr := nodes[0].runRecover("--yes")
+
+		assert.Equal(t, exitData, code)
+		assert.Contains(t, stderr, "its cluster is available")
+	})
+}
+
+func TestInterruptedRecoveryStillKnowsTheOtherSurvivors(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		nodes := m.twoSurvivorsOfFive()
 		interrupted, old := nodes[0], nodes[1]
-		interrupted.withData(func(dir *wal.Dir) error { return dir.SetCluster("0123456789abcdef", false) })
+		interrupted.interruptRecovery()
 		old.start().awaitLog("starts a pre-vote")
 
-		code, _, stderr := interrupted.runRecover("--yes")
+		code, plan, stderr := interrupted.runRecover("--yes")
 
 		assert.Zero(t, code, stderr)
+		assert.Contains(t, plan, "node2 is another survivor")
 	})
 }
 
