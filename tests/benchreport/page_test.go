@@ -105,6 +105,12 @@ func TestLaterRunReplacesOnlyItsOwnLoadsInPlace(t *testing.T) {
 `, summarize(t, raw))
 }
 
+func TestRunWithoutFiguresIsDropped(t *testing.T) {
+	first := fakeRun(Stores, map[string]float64{"ops/s": 100}, "set, 1 client")
+	second := fakeRun(Stores, map[string]float64{"ops/s": 200}, "set, 1 client")
+	require.Equal(t, second, withoutSuperseded(first+second))
+}
+
 func TestSummaryNamesEveryLossOfEveryStore(t *testing.T) {
 	const load = "70 ms: 90% gets, all nodes"
 	r := Results{Stores: Stores, Loads: []string{load}, Values: map[Cell][]float64{

@@ -69,15 +69,14 @@ func parseLine(t *testing.T, text, unit string, stores []string) figureLine {
 	return line
 }
 
-// withoutSuperseded keeps the figures of each load only in the last run that measured the load.
+// withoutSuperseded keeps the figures of each load only in the last run that measured the load. It drops a run that
+// has no figures left.
 func withoutSuperseded(raw string) string {
 	var kept []string
 	lastRun := map[string]int{} // by load; the runs are counted from the end
 	run := 0
+	var linesOfRun []string
 	for _, text := range slices.Backward(slices.Collect(strings.Lines(raw))) {
-		if rawRun.MatchString(text) {
-			run++
-		}
 		if parts := rawLoad.FindStringSubmatch(text); parts != nil {
 			load := parts[1]
 			if last, found := lastRun[load]; found && last != run {
@@ -85,7 +84,14 @@ func withoutSuperseded(raw string) string {
 			}
 			lastRun[load] = run
 		}
-		kept = append(kept, text)
+		linesOfRun = append(linesOfRun, text)
+		if rawRun.MatchString(text) {
+			if slices.ContainsFunc(linesOfRun, rawLoad.MatchString) {
+				kept = append(kept, linesOfRun...)
+			}
+			linesOfRun = nil
+			run++
+		}
 	}
 	slices.Reverse(kept)
 	return strings.Join(kept, "")
