@@ -147,10 +147,10 @@ func TestPageUnderAPathEditsAKey(t *testing.T) {
 	url, servers := startUnderPath(t)
 	servers[0].set("a//b", "old")
 	p := browser.Open(t, url+"/")
-	p.Await(`document.querySelector('#node-node1')`) // its row moves the list down, which would make a click miss
+	p.Await(`document.querySelector('#node-node1')`)
 	p.Await(`document.querySelector('#list button')`)
 	p.Picture("serving.png")
-	p.Click("#list button")
+	p.Activate("#list button") // Until all new nodes have polled each other, the summary may wrap and move the list.
 	p.Await(`document.querySelector('#editor').open`)
 	p.Type(" and new")
 	p.Picture("editor.png")

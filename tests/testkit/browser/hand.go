@@ -64,6 +64,20 @@ func (p *Page) Click(selector string) {
 	p.Drag(x, y, x, y)
 }
 
+// Activate presses a button with the keyboard. Unlike a click, it cannot miss a button that is moving.
+func (p *Page) Activate(selector string) {
+	p.t.Helper()
+	const focus = `(() => {
+		const element = document.querySelector(%q)
+		element.focus()
+		return element === document.activeElement
+	})()`
+	var hasFocus bool
+	p.Read(fmt.Sprintf(focus, selector), &hasFocus)
+	require.True(p.t, hasFocus, "%s must accept the focus", selector)
+	p.Press("Enter")
+}
+
 // EndDoubleClick lets the second half of a double click land on an element.
 func (p *Page) EndDoubleClick(selector string) {
 	p.t.Helper()
