@@ -1,5 +1,5 @@
 # A static binary on an empty image: nothing else can be attacked, or needs updates.
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

@@ -41,10 +41,7 @@ for target in $targets; do
 	echo "=== $name of $package ($number of $((count)))"
 	# By default, Go spends a minute minimizing each input that only adds coverage.
 	if ! go test "$package" -run '^$' -fuzz "^$name\$" -fuzztime "$fuzztime" -fuzzminimizetime 100x 2>&1 | tee "$log"; then
-		# Go 1.26 may report its own deadline as a failure, without a failing input (golang/go#75804).
-		if ! grep -qx ' *context deadline exceeded' "$log" || grep -q "$name/" "$log"; then
-			result=FAILED
-		fi
+		result=FAILED
 	fi
 	read -r executions new <<<"$(sed -n 's/.* execs: \([0-9]*\) .* interesting: \([0-9]*\) .*/\1 \2/p' "$log" | tail -n 1)"
 	row "$name" "${executions:-0}" "${new:-0}" "$result"

@@ -28,7 +28,7 @@ jobs:
           ref: ${{ inputs.tag }}
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26" # go.mod names the oldest patch release, which lacks later fixes.
+          go-version: "1.27" # go.mod names the oldest patch release, which lacks later fixes.
           check-latest: true
       - run: make site
       - uses: actions/upload-pages-artifact@v5

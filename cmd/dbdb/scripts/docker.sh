@@ -4,10 +4,10 @@ set -euo pipefail
 image=$1
 shift
 
-if docker image inspect golang:1.26 >/dev/null 2>&1 || docker pull -q golang:1.26 2>/dev/null; then
+if docker image inspect golang:1.27 >/dev/null 2>&1 || docker pull -q golang:1.27 2>/dev/null; then
 	exec docker build -t "$image" .
 fi
-echo "golang:1.26 cannot be pulled: the image's final stage is made from a binary built on this machine"
+echo "golang:1.27 cannot be pulled: the image's final stage is made from a binary built on this machine"
 context=$(mktemp -d)
 trap 'rm -rf "$context"' EXIT
 mkdir "$context/data"

@@ -13,8 +13,12 @@ import (
 // The new text is crowded into the line of the old text, because no edit may add a line. Stack traces and debuggers
 // then still match the installed files.
 
-// commonEdits apply to every supported release of Go.
-var commonEdits = slices.Concat(choiceEdits, mapEdits, schedulerEdits, interruptEdits, processEdits)
+// supportedRelease is the release of Go that the edits are for. Any other release is rejected, because all edits might
+// still match in it, and yet miss a new source of randomness.
+const supportedRelease = "go1.27"
+
+// goEdits are all the edits of Go's own files.
+var goEdits = slices.Concat(choiceEdits, mapEdits, schedulerEdits, interruptEdits, processEdits, hashEdits)
 
 // choiceEdits let the seed decide which ready case a select takes, which of two simultaneous timers fires first, and
 // what math/rand returns.
@@ -139,15 +143,9 @@ const fixedHashKey = " hashkey = [4]uintptr{0x243f6a89, 0x13198a2f, 0x299f31d1, 
 // hashPointerKey covers the fast paths of maps, which hash a pointer's address without calling the map's hash function.
 const hashPointerKey = "if simHasPointerKey(typ) { hash = simHashPointer(abi.NoEscape(unsafe.Pointer(&key)), 0) }"
 
-// releaseEdits has the further edits for each supported release of Go. A release that is not listed is rejected,
-// because all edits might still match in it, and yet miss a new source of randomness.
-var releaseEdits = map[string][]edit{
-	"go1.26": {
-		{"runtime/alg.go", "func alginit() {", "func alginit() {" + fixedHashKey},
-	},
-	"go1.27": {
-		{"internal/runtime/maps/runtime_alg.go", "func AlgInit() {", "func AlgInit() {" + fixedHashKey},
-		{"internal/runtime/maps/runtime_fast??.go", "if memHashAESImplemented &&",
-			hashPointerKey + " else if memHashAESImplemented &&"},
-	},
+// hashEdits make a map's hashes the same in every run.
+var hashEdits = []edit{
+	{"internal/runtime/maps/runtime_alg.go", "func AlgInit() {", "func AlgInit() {" + fixedHashKey},
+	{"internal/runtime/maps/runtime_fast??.go", "if memHashAESImplemented &&",
+		hashPointerKey + " else if memHashAESImplemented &&"},
 }

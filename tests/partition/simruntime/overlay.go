@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 )
 
@@ -25,8 +24,7 @@ var (
 
 // overlaySpec says which overlay to write.
 type overlaySpec struct {
-	release   string // The edits are for this release of Go, such as "go1.26".
-	goroot    string // That release is installed here.
+	goroot    string // Go is installed here.
 	dir       string // The overlay and its copies go here.
 	base      string // The edits apply on top of the overlay at this path, unless it is noOverlay.
 	withSizes bool   // withSizes is set if the edits of sizes.go apply too.
@@ -87,7 +85,6 @@ func (s overlaySpec) editedSources() (sources, error) {
 			return nil, err
 		}
 	}
-	goEdits := slices.Concat(commonEdits, releaseEdits[s.release])
 	for _, e := range goEdits {
 		if err := e.apply(goSource, texts); err != nil {
 			return nil, fmt.Errorf("this version of Go: %w", err)

@@ -14,9 +14,9 @@ import (
 // These tests check how edits are applied, and to which toolchain. The parent package tests the resulting runtime.
 
 func TestOnlyASupportedReleaseIsUsed(t *testing.T) {
-	assert.NoError(t, checkSupported("go1.26.8"))
+	assert.NoError(t, checkSupported("go1.27.5"))
 	assert.NoError(t, checkSupported("go1.27.0"))
-	assert.ErrorContains(t, checkSupported("go1.28.0"), "it needs go1.26 or go1.27, and this is go1.28.0")
+	assert.ErrorContains(t, checkSupported("go1.28.0"), "it needs go1.27, and this is go1.28.0")
 }
 
 // An overlay cannot name files in the module cache, so a downloaded toolchain gets a link. After an upgrade, the link
@@ -24,7 +24,7 @@ func TestOnlyASupportedReleaseIsUsed(t *testing.T) {
 func TestLinkFollowsTheDownloadedToolchain(t *testing.T) {
 	const moduleCache = "/go/pkg/mod"
 	dir := t.TempDir()
-	for _, downloaded := range []string{moduleCache + "/go1.26.0", moduleCache + "/go1.27.0"} {
+	for _, downloaded := range []string{moduleCache + "/go1.27.0", moduleCache + "/go1.27.5"} {
 		link, err := linkOutsideModuleCache(downloaded, moduleCache, dir)
 
 		require.NoError(t, err)
@@ -58,11 +58,7 @@ func TestEditChangesACopyAndRejectsMissingText(t *testing.T) {
 
 // Stack traces and debuggers show the installed files, so an edit must not move any line.
 func TestEditsKeepLineNumbers(t *testing.T) {
-	edits := slices.Concat(commonEdits, sizeEdits)
-	for _, more := range releaseEdits {
-		edits = append(edits, more...)
-	}
-	for _, e := range edits {
+	for _, e := range slices.Concat(goEdits, sizeEdits) {
 		assert.Equal(t, strings.Count(e.old, "\n"), strings.Count(e.new, "\n"), e.new)
 	}
 }

@@ -3,12 +3,10 @@ package main
 import (
 	"bytes"
 	"fmt"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 )
 
@@ -17,38 +15,34 @@ import (
 // The edits (edits.go) make Go's runtime draw its random choices from a seed, and the overlay tells the go command to
 // compile the edited copies in place of the toolchain's own files.
 
-// prepareToolchain makes the go command's toolchain ready for an overlay, and returns its release and its root folder.
-// It fails if the edits do not support that release.
+// prepareToolchain makes the go command's toolchain ready for an overlay, and returns its root folder. It fails if
+// the edits do not support its release.
 //
 // It creates dir, the overlay's folder. If the toolchain is in the module cache, it also creates a link to the
 // toolchain in dir, and returns that link as the root folder.
-func prepareToolchain(dir string) (release, goroot string, err error) {
+func prepareToolchain(dir string) (goroot string, err error) {
 	settings, err := runGo(nil, "env", "GOVERSION", "GOROOT", "GOMODCACHE")
 	if err != nil {
-		return "", "", err
+		return "", err
 	}
 	lines := strings.Split(settings, "\n") // go env prints one value per line, in the order of its arguments.
 	version, goroot, moduleCache := lines[0], lines[1], lines[2]
 	if err := checkSupported(version); err != nil {
-		return "", "", err
+		return "", err
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return "", "", err
+		return "", err
 	}
-	goroot, err = linkOutsideModuleCache(goroot, moduleCache, dir)
-	return releaseOf(version), goroot, err
+	return linkOutsideModuleCache(goroot, moduleCache, dir)
 }
 
+// releasePattern finds "go1.27" in "go1.27.5".
 var releasePattern = regexp.MustCompile(`^go\d+\.\d+`)
 
-// releaseOf returns "go1.26" for "go1.26.8".
-func releaseOf(version string) string { return releasePattern.FindString(version) }
-
-// checkSupported returns an error unless edits.go has the edits for this version's release.
+// checkSupported returns an error unless the edits are for this version's release.
 func checkSupported(version string) error {
-	if releaseEdits[releaseOf(version)] == nil {
-		supportedGo := strings.Join(slices.Sorted(maps.Keys(releaseEdits)), " or ")
-		return fmt.Errorf("it needs %s, and this is %s", supportedGo, version)
+	if releasePattern.FindString(version) != supportedRelease {
+		return fmt.Errorf("it needs %s, and this is %s", supportedRelease, version)
 	}
 	return nil
 }

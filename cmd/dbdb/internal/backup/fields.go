@@ -2,11 +2,10 @@ package backup
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // This file rejects the fields that an import would ignore. Such a field may say that the key has expired, or that its

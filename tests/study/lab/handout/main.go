@@ -46,7 +46,7 @@ func writeHandout(dir string) error {
 		return fmt.Errorf("%s is not empty, and may hold your work: name a new folder", dir)
 	}
 	files := fstest.MapFS{
-		"go.mod":     {Data: []byte("module mini\n\ngo 1.26.0\n")},
+		"go.mod":     {Data: []byte("module mini\n\ngo 1.27.0\n")},
 		".gitignore": {Data: []byte("/mini\n*.mini\n*.mini.new\nfailure.html\n")},
 	}
 	for name, source := range listSources() {
