@@ -18,8 +18,8 @@ func NewNodeID(name, suffix string) NodeID { return NodeID(name + "." + suffix) 
 
 // Name returns the operator's name for the server: the NodeID up to its last dot.
 func (id NodeID) Name() string {
-	if dot := strings.LastIndexByte(string(id), '.'); dot > 0 {
-		return string(id[:dot])
+	if name, _, _ := strings.CutLast(string(id), "."); name != "" {
+		return name
 	}
 	return string(id)
 }

@@ -241,8 +241,7 @@ func TestRenewalAtTheLastMomentSavesTheLeaseOrDoesNotCount(t *testing.T) {
 
 			end := time.Now().Add(lease.Remaining() - margin)
 			due.Store(&end)
-			time.Sleep(time.Until(end))
-			synctest.Wait()
+			synctest.Sleep(time.Until(end))
 
 			isAlive := lease.Context().Err() == nil
 			isExtended := lease.Remaining() > margin

@@ -246,8 +246,7 @@ func TestWarningBeginsAt80Percent(t *testing.T) {
 		go n.server.Observe(t.Context())
 		for _, step := range []struct{ size, warning, logged int }{{7999, 0, 0}, {8000, 1, 1}, {7999, 0, 1}, {8000, 1, 1}, {7000, 0, 1}, {9000, 1, 2}} {
 			n.commit(sized("a", step.size))
-			time.Sleep(2 * time.Second)
-			synctest.Wait()
+			synctest.Sleep(2 * time.Second)
 			var metrics strings.Builder
 			n.server.WriteFigures(&metrics)
 			assert.Contains(t, metrics.String(), fmt.Sprintf("dbdb_quota_warning %d\n", step.warning), step)

@@ -143,8 +143,7 @@ func TestIdleNodeCallsMarkIdleOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leader := startNodes(t, 1).awaitLeader()
 
-		time.Sleep(time.Minute)
-		synctest.Wait()
+		synctest.Sleep(time.Minute)
 
 		require.EqualValues(t, 1, diskOf(leader).markIdleCalls.Load())
 	})

@@ -105,8 +105,7 @@ func FuzzServer(f *testing.F) {
 			}}
 			require.ErrorIs(t, s.Serve(&oneConnListener{fast}), net.ErrClosed)
 			require.ErrorIs(t, s.Server.Serve(&oneConnListener{plain}), net.ErrClosed)
-			time.Sleep(time.Second) // net/http closes some connections late
-			synctest.Wait()
+			synctest.Sleep(time.Second) // net/http closes some connections late
 			require.Equal(t, plain.out.String(), fast.out.String())
 		})
 	})

@@ -53,8 +53,7 @@ func (w *watching) Write(p []byte) (int, error) {
 
 // next returns the lines that have come since the last call.
 func (w *watching) next() string {
-	time.Sleep(maxBatchPause)
-	synctest.Wait()
+	synctest.Sleep(maxBatchPause)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	defer w.Body.Reset()

@@ -62,7 +62,7 @@ func editedAmong(patterns ...string) (files []string) {
 	diff := exec.Command("git", "diff", "--name-only", "--relative", selection, "--", ":!*_test.go", ":!*/"+StudentFile)
 	diff.Args = append(diff.Args, patterns...)
 	paths, _ := diff.Output()
-	for _, path := range strings.Fields(string(paths)) {
+	for path := range strings.FieldsSeq(string(paths)) {
 		original, _ := exec.Command("git", "show", revision+":./"+path).Output()
 		current, _ := os.ReadFile(path)
 		if Shipped(string(current)) != Shipped(string(original)) {

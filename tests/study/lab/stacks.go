@@ -114,14 +114,14 @@ func parseStack(text string) (all []runtime.Frame) {
 	function := ""
 	for line := range strings.Lines(text) {
 		place, isPlace := strings.CutPrefix(line, "\t")
-		colon := strings.LastIndex(place, ":")
+		file, rest, hasColon := strings.CutLast(place, ":")
 		switch {
 		case strings.HasPrefix(line, "created by "):
 			return all
-		case isPlace && colon > 0:
-			digits, _, _ := strings.Cut(strings.TrimSpace(place[colon+1:]), " ")
+		case isPlace && hasColon:
+			digits, _, _ := strings.Cut(strings.TrimSpace(rest), " ")
 			number, _ := strconv.Atoi(digits) // A line without a number shows 0.
-			all = append(all, runtime.Frame{Function: function, File: place[:colon], Line: number})
+			all = append(all, runtime.Frame{Function: function, File: file, Line: number})
 		default:
 			function = line[:max(0, strings.LastIndex(line, "("))]
 		}
