@@ -100,7 +100,7 @@ func FuzzServer(f *testing.F) {
 		synctest.Test(t, func(t *testing.T) {
 			fast, plain := &recorded{in: bytes.NewReader(data)}, &recorded{in: bytes.NewReader(data)}
 			s := &Server{PassedHeaders: []string{"X-Passed"}, Server: http.Server{
-				Handler: http.HandlerFunc(echo), MaxHeaderBytes: 16 << 10,
+				Handler: http.HandlerFunc(echo), MaxHeaderBytes: 16 << 10, MaxHeaderValueCount: 16 << 10,
 				ReadHeaderTimeout: time.Second, IdleTimeout: time.Second, WriteTimeout: time.Second,
 			}}
 			require.ErrorIs(t, s.Serve(&oneConnListener{fast}), net.ErrClosed)

@@ -10,7 +10,7 @@ import (
 // This file accepts connections, and serves each of them on the fast path. Read it first.
 
 // Server is an http.Server with a fast path. Its ReadHeaderTimeout, IdleTimeout and WriteTimeout must
-// be set.
+// be set. The fast path does not count headers, so MaxHeaderValueCount must admit all that fit into MaxHeaderBytes.
 type Server struct {
 	http.Server
 	// Unusual lists the paths that net/http must serve, for example because their handler needs
