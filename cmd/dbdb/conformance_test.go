@@ -258,7 +258,7 @@ func TestHTTPEarlyResponseIsNotLostToAReset(t *testing.T) {
 		n := w.start("node1", "--bootstrap")
 		for header, want := range map[string]int{
 			"Accept: */*": 413, "Connection: close": 413, "Transfer-Encoding: chunked": 413, "Expect: 100-continue": 413,
-			"Origin: http://other": 403,
+			"Origin: http://other": 403, "Expect: 100-continue\r\nConnection: close": 413,
 		} {
 			resp := w.with(header).call(n, "POST /apply", body)
 			assert.Equal(t, want, resp.StatusCode, header)

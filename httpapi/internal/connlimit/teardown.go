@@ -27,8 +27,7 @@ type Handler struct {
 	IsLongRequest func(*http.Request) bool
 }
 
-// ServeHTTP calls h.Next. If the client is then still sending its body, ServeHTTP closes the connection
-// in stages (RFC 9112 §9.6), so that the client does not lose the response.
+// ServeHTTP calls h.Next, and makes sure that the client can receive the response.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	conn, viaNetHTTP := r.Context().Value(connKey{}).(*limitedConn)
 	// net/http cancels a request when it reads EOF, but a client that half-closes its connection still
@@ -37,25 +36,31 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		r = r.WithContext(context.WithoutCancel(r.Context()))
 	}
 	h.Next.ServeHTTP(w, r)
-	if viaNetHTTP && r.ContentLength != 0 {
-		// The handler may have responded without reading the body. Flushing sends that response. It also
-		// makes net/http discard a short unread body, or disable keep-alive if the body is long.
+	// net/http discards a short unread body, and calls CloseWrite after a long one. It does neither if the client
+	// has asked to close the connection.
+	if viaNetHTTP && r.Close && r.ContentLength != 0 {
 		_ = http.NewResponseController(w).Flush()
-		_, err := r.Body.Read(nil)
-		hasUnreadBody := err != io.EOF && err != http.ErrBodyReadAfterClose
-		if hasUnreadBody {
+		if _, err := r.Body.Read(nil); err != io.EOF {
 			conn.linger()
 		}
 	}
 }
 
-// linger reads and discards the rest of a request whose response has already been sent. Closing a socket
-// with unread data would reset the connection. Many clients would then lose the response, because they
-// read it only after sending the whole body.
+// CloseWrite begins to close the connection. net/http calls it after a response, if the client may still be
+// sending the request.
+func (c *limitedConn) CloseWrite() error {
+	c.linger()
+	return nil
+}
+
+// linger closes the connection in stages (RFC 9112 §9.6): it ends the response, and then discards the rest of
+// the request. Closing a socket with unread data would reset the connection. Many clients would then lose the
+// response, because they read it only after sending the whole body.
 func (c *limitedConn) linger() {
-	if !c.isTracked() {
+	if c.hasLingered || !c.isTracked() {
 		return
 	}
+	c.hasLingered = true
 	c.beginWait() // lets a new client evict this connection
 	if conn, ok := c.Conn.(interface{ CloseWrite() error }); ok {
 		_ = conn.CloseWrite()

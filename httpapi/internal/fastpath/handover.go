@@ -3,6 +3,7 @@ package fastpath
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"net"
 	"time"
@@ -55,6 +56,14 @@ func (c handedConn) Write(p []byte) (int, error) {
 func (c handedConn) Close() error {
 	c.markTakenOver()
 	return c.Conn.Close()
+}
+
+// CloseWrite passes the call on, if the underlying connection supports it. The embedded net.Conn would hide it.
+func (c handedConn) CloseWrite() error {
+	if conn, ok := c.Conn.(interface{ CloseWrite() error }); ok {
+		return conn.CloseWrite()
+	}
+	return errors.ErrUnsupported
 }
 
 // oneConnListener is a listener that returns one connection, and then fails. It exists because an
