@@ -3,13 +3,16 @@ package rpc
 import (
 	"fmt"
 	"net"
+	"runtime"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"dbdb/tests/testkit"
 )
@@ -93,5 +96,42 @@ func TestServerAcceptsAgainAfterAShortageOfFileDescriptors(t *testing.T) {
 		err := sendHeartbeat(client)
 
 		assert.NoError(t, err)
+	})
+}
+
+// slowToClose closes as a TCP listener does whose goroutine is preempted. Accept and a second Close return at once,
+// but the port becomes free only when the first Close returns.
+type slowToClose struct {
+	net.Listener
+	closing           chan struct{}
+	isClosing, isFree atomic.Bool
+}
+
+func (l *slowToClose) Accept() (net.Conn, error) {
+	<-l.closing
+	return nil, net.ErrClosed
+}
+
+func (l *slowToClose) Close() error {
+	if l.isClosing.Swap(true) {
+		return net.ErrClosed
+	}
+	close(l.closing)
+	for range 1000 {
+		runtime.Gosched() // A sleep would hang: virtual time stands still while Serve waits for a mutex.
+	}
+	l.isFree.Store(true)
+	return nil
+}
+
+func TestPortIsFreeWhenServeReturns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := &slowToClose{closing: make(chan struct{})}
+		server := newServer(stubHandler{})
+		time.AfterFunc(time.Second, server.Close)
+
+		require.NoError(t, server.Serve(l))
+
+		assert.True(t, l.isFree.Load())
 	})
 }
