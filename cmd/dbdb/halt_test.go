@@ -6,6 +6,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -147,29 +148,74 @@ func TestOverruleLetsAFounderIgnoreThatCluster(t *testing.T) {
 	})
 }
 
-func TestAccidentalClusterHaltsOnlyWhenALeaderCalls(t *testing.T) {
+func TestLoneAccidentalFounderHaltsWhenAnyMemberCalls(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, node2, node3 := m.accidentalFounder()
+		node1, node2, _ := m.accidentalFounder()
 
 		node2.start()
-		time.Sleep(longAfter)
-		checkServing(t, node1)
-		assert.Contains(t, node1.status().SplitBrain, "its peer node2 is in cluster ")
 
-		node3.start()
 		halted := node1.awaitHalt("it seems to have started a second cluster by accident")
 		assert.Contains(t, halted, `Save its 1 key with "dbdb export --data-dir`)
 	})
 }
 
-func TestAccidentalClusterHaltsAlthoughItHasGrown(t *testing.T) {
+func TestGrownOrJumpedClusterHaltsOnlyWhenALeaderCalls(t *testing.T) {
+	for name, hasJumped := range map[string]bool{"grown": false, "jumped": true} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T, m *machine) {
+				node1, node2, node3 := m.accidentalFounder("--advance-index=" + strconv.FormatBool(hasJumped))
+				if !hasJumped {
+					node1.growBy("node4")
+				}
+
+				node2.start()
+				time.Sleep(longAfter)
+				checkServing(t, node1)
+				assert.Contains(t, node1.status().SplitBrain, "its peer node2 is in cluster ")
+
+				node3.start()
+				node1.awaitHalt("by accident")
+			})
+		})
+	}
+}
+
+// The founder is its cluster's only member until a peer joins, but it has not created that cluster alone.
+func TestForgottenNodeDoesNotStopAClusterThatIsForming(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, node2, node3 := m.accidentalFounder()
-		node1.growBy("node4")
+		node1, forgotten := m.newPair()
+		node1.shutDown()
+		loseData(node1)
+		nodes := []*testNode{node1, m.newNode("node4"), m.newNode("node5")}
+		peers := peersFlag(nodes...)
+		for _, n := range nodes[1:] {
+			n.machine = m.unableToReach(node1.raftAddr())
+		}
+		startAll(nodes, peers)
+		node1.awaitLog("started a new cluster")
+		time.Sleep(longAfter)
 
-		revive(node2, node3)
+		assert.Empty(t, node1.status().Halted)
+		assert.Contains(t, node1.status().SplitBrain, "its peer "+forgotten.name)
+	})
+}
 
-		node1.awaitHalt("by accident")
+// The other cluster's node3 has died without being removed, and this cluster's node3 has been given its address.
+func TestNamesakeOfAnUnrelatedClusterServesAgainWithOverruleAlone(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		unrelated, _, dead := m.newTrio()
+		dead.shutDown()
+		node1, _ := m.newPair()
+		node3 := dead.withDataDir(dead.dir + ".new").start("--join", node1.addr())
+		node3.awaitHalt("If that cluster is unrelated, and only dials a reused address, leave it alone")
+		overrule := node3.pastedOverrule()
+
+		node3.shutDown()
+		node3.start(overrule...).awaitReady()
+
+		time.Sleep(longAfter)
+		checkServing(t, node3, node1)
+		checkServing(t, unrelated)
 	})
 }
 
@@ -211,27 +257,16 @@ func TestRealClusterReturnsBesideAnAccidentalOne(t *testing.T) {
 	})
 }
 
-func TestReplacementHaltsForTheOldLeaderOnlyWhileItIsAlone(t *testing.T) {
-	t.Run("alone", func(t *testing.T) {
-		inVirtualTime(t, func(t *testing.T, m *machine) {
-			node1, node2, node3 := m.accidentalFounder("--advance-index")
+func TestReplacementWithASecondMemberDoesNotHaltForTheOldLeader(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, node2, node3 := m.accidentalFounder("--advance-index")
+		node1.growBy("node4")
 
-			revive(node2, node3)
+		revive(node2, node3)
 
-			node1.awaitHalt("by accident")
-		})
-	})
-	t.Run("with a second member", func(t *testing.T) {
-		inVirtualTime(t, func(t *testing.T, m *machine) {
-			node1, node2, node3 := m.accidentalFounder("--advance-index")
-			node1.growBy("node4")
-
-			revive(node2, node3)
-
-			time.Sleep(longAfter)
-			checkServing(t, node1)
-			assert.NotEmpty(t, node1.status().SplitBrain)
-		})
+		time.Sleep(longAfter)
+		checkServing(t, node1)
+		assert.NotEmpty(t, node1.status().SplitBrain)
 	})
 }
 
@@ -282,6 +317,20 @@ func TestServingMajorityHaltsWhenTheRecoveredNodeReturns(t *testing.T) {
 		revive(node1, node2)
 
 		node3.start()
+
+		node1.awaitHalt("its cluster was replaced")
+		node2.awaitHalt("its cluster was replaced")
+		node3.awaitReady().requireX("node3")
+	})
+}
+
+func TestRecoveredNodeThatHasServedStartsAlthoughItsJoinLeadsToTheOldMajority(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, node2, node3 := m.recoveredTrio()
+		node3.shutDown()
+		revive(node1, node2)
+
+		node3.start("--join", node1.addr())
 
 		node1.awaitHalt("its cluster was replaced")
 		node2.awaitHalt("its cluster was replaced")
@@ -364,7 +413,7 @@ func TestRecoveredCopyOnTheOriginalsPortsHaltsItself(t *testing.T) {
 
 				node3.withDataDir(copied.dir).start().requireFirstWriteFails()
 
-				node3.awaitHalt("a working cluster counts it as a member")
+				node3.awaitHalt("another cluster counts it as a member")
 				time.Sleep(longAfter)
 				checkServing(t, node1, node2)
 			})
@@ -451,7 +500,7 @@ func TestHaltedNodeRejectsEachRequestAtOnceWithItsReason(t *testing.T) {
 			method, path, _ := strings.Cut(request, " ")
 			status, body := node1.call(method, path, "")
 			assert.Equal(t, http.StatusServiceUnavailable, status, request)
-			assert.Contains(t, body, "node1 has halted, because it seems", request)
+			assert.Contains(t, body, "node1 has halted, because ", request)
 		}
 
 		assert.Less(t, time.Since(begin), time.Second)

@@ -277,8 +277,8 @@ func TestOldClusterCanBeKeptIfItReturnsBeforeTheRecoveredNodeStarts(t *testing.T
 		revive(node1, node2)
 
 		node3.start("--join", node1.addr())
-		require.Equal(t, exitData, node3.awaitExit())
-		require.Contains(t, node3.log.String(), `read "Two clusters" in the manual's recovery.md`)
+		node3.awaitHalt("another cluster")
+		node3.shutDown()
 		node1.remove("node3")
 		require.NoError(t, os.Rename(node3.dir, node3.dir+".damaged"))
 		node3.start("--join", node1.addr())

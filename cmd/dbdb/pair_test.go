@@ -14,12 +14,12 @@ import (
 // This file tests what the nodes advise in a cluster of two, where one failure leaves no quorum.
 
 // wipedFounder returns a pair whose node1 has lost its data, and has started a second cluster while node2 was down.
-func (m *machine) wipedFounder(t *testing.T) (node1, node2 *testNode) {
+func (m *machine) wipedFounder(t *testing.T, flags ...string) (node1, node2 *testNode) {
 	node1, node2 = m.newPair()
 	checkServing(t, node1, node2)
 	shutDownAll(node1, node2)
 	require.NoError(t, os.RemoveAll(node1.dir))
-	node1.start("--bootstrap").awaitReady()
+	node1.start(append(flags, "--bootstrap")...).awaitReady()
 	node2.start("--join", node1.addr())
 	node1.awaitLog("split brain: node1 is in cluster ")
 	return node1, node2
@@ -30,9 +30,19 @@ func (m *machine) statusAt(n *testNode) string {
 	return stdout
 }
 
-func TestWipedFounderOfAPairReportsASplitBrainWhileItLasts(t *testing.T) {
+func TestWipedFounderOfAPairHaltsDurably(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, node2 := m.wipedFounder(t)
+		node1.awaitHalt("by accident")
+		shutDownAll(node1, node2)
+
+		node1.start("--bootstrap").requireFirstWriteFails()
+	})
+}
+
+func TestFounderWithAJumpReportsASplitBrainWhileItLasts(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, node2 := m.wipedFounder(t, "--advance-index")
 
 		for range 30 {
 			time.Sleep(time.Second)
@@ -49,24 +59,25 @@ func TestWipedFounderOfAPairReportsASplitBrainWhileItLasts(t *testing.T) {
 
 func TestSurvivorOfAPairReportsTheSecondCluster(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
-		_, node2 := m.wipedFounder(t)
+		_, node2 := m.wipedFounder(t, "--advance-index")
 		time.Sleep(time.Second) // Wait until node1 has rejected a connection from node2.
 		assert.Regexp(t, `2 of 2 are needed\. node1 belongs to another cluster\. .*"Two clusters"`, m.statusAt(node2))
 	})
 }
 
 // node2 has the only good copy, and its old command line names the accidental cluster.
-func TestRecoveredSurvivorIsFirstToldHowToKeepItsData(t *testing.T) {
+func TestSurvivorOfAPairIsRecoveredBesideTheHaltedFounder(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, node2 := m.wipedFounder(t)
-		node2.shutDown()
-		code, _, stderr := m.runOnce(nil, "recover", "--data-dir", node2.dir, "--yes")
+		node1.awaitHalt("by accident")
+		shutDownAll(node1, node2)
+		code, _, stderr := node2.runRecover("--yes")
 		require.Zero(t, code, stderr)
+		node1.start("--bootstrap").awaitHalt("by accident")
 
 		node2.start("--join", node1.addr())
-		assert.Equal(t, exitData, node2.awaitExit())
-		assert.Regexp(t, "node2 already belongs to cluster .{4}…; start it without --join to keep its data",
-			node2.log.String())
+
+		node2.awaitReady().requireX("node1")
 	})
 }
 

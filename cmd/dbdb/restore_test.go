@@ -107,7 +107,7 @@ func TestRestoreOfOneWipedNodeHaltsOnlyThatNode(t *testing.T) {
 
 		node3.restoreFrom(backup).start().requireFirstWriteFails()
 
-		node3.awaitHalt("a working cluster counts it as a member")
+		node3.awaitHalt("another cluster counts it as a member")
 		time.Sleep(longAfter)
 		checkServing(t, node1, node2)
 	})
