@@ -121,6 +121,24 @@ func TestLeaderFindsMajorityThatMoved(t *testing.T) {
 	})
 }
 
+func TestMembersThatAllMovedFindEachOtherThroughPeers(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, node2, node3 := m.servingTrio()
+		shutDownAll(node1, node2, node3)
+		old := []*testNode{node1, node2, node3}
+		moved := []*testNode{node1.clone(), node2.clone(), node3.clone()}
+
+		for k, n := range moved {
+			n.start(peersFlag(moved...), old[k].movedFlag())
+		}
+
+		for k, n := range moved {
+			n.awaitReady().requireX("node1")
+			testkit.Eventually(t, "the new address is known", func() bool { return n.status().Members[k].RaftAddr == n.raftAddr() })
+		}
+	})
+}
+
 func TestAddressUpdateWaitsForLeader(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		node1, node2 := m.stoppedPair()

@@ -1,7 +1,10 @@
 package main
 
 import (
+	"net"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -77,6 +80,39 @@ func TestLeftoverMovedFromDoesNotLetACopyRun(t *testing.T) {
 
 		assert.Equal(t, exitData, copied.awaitExit())
 	})
+}
+
+// The copies run on another host, and bind to all its addresses on the originals' ports. So they start without
+// --moved-from, and nothing but that flag tells them from nodes that have moved.
+func TestCopiesThatListEachOtherElectALeaderOnlyWithMovedFrom(t *testing.T) {
+	for name, hasFlag := range map[string]bool{"without the flag": false, "with the flag": true} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T, m *machine) {
+				node1, node2, node3 := m.newTrio()
+				nodes := []*testNode{node1, node2, node3}
+				shutDownAll(nodes...)
+				staging := *m
+				staging.listen = func(addr string) (net.Listener, error) {
+					return m.listen(strings.Replace(addr, "0.0.0.0", otherHost.String(), 1))
+				}
+				peers := strings.ReplaceAll(peersFlag(nodes...), "localhost", otherHost.String())
+
+				for _, n := range nodes {
+					flags := []string{"--bind=0.0.0.0", peers}
+					if hasFlag {
+						flags = append(flags, n.movedFlag())
+					}
+					n.machine = &staging
+					n.start(flags...)
+				}
+
+				time.Sleep(20 * time.Second)
+				logs := node1.log.String() + node2.log.String() + node3.log.String()
+				assert.Equal(t, hasFlag, strings.Contains(logs, "leads term"))
+				assert.Empty(t, node1.code, "node1 must still run")
+			})
+		})
+	}
 }
 
 func TestRecoverOfARunningNodesCopyAdvisesAnExport(t *testing.T) {

@@ -206,7 +206,7 @@ func TestNamesakeOfAnUnrelatedClusterServesAgainWithOverruleAlone(t *testing.T) 
 		unrelated, _, dead := m.newTrio()
 		dead.shutDown()
 		node1, _ := m.newPair()
-		node3 := dead.withDataDir(dead.dir + ".new").start("--join", node1.addr())
+		node3 := dead.withDataDir(dead.dir+".new").start("--join", node1.addr())
 		node3.awaitHalt("If that cluster is unrelated, and only dials a reused address, leave it alone")
 		overrule := node3.pastedOverrule()
 

@@ -13,6 +13,7 @@ import (
 
 	"dbdb/kvstore/cluster"
 	"dbdb/raft"
+	"dbdb/raft/wal"
 
 	"github.com/stretchr/testify/assert"
 )
@@ -120,35 +121,39 @@ func TestNodeWithoutMembersSaysThatItsLogIsEmpty(t *testing.T) {
 	assert.Contains(t, reason, "log is empty")
 }
 
-// A node with an empty log knows no member that could tell it of its removal. After a restart, it therefore
-// asks to join again, unless a leader contacts it within contactTimeout.
-func TestRestartWithEmptyLogRejoinsAfterContactTimeout(t *testing.T) {
-	cfg := Config{Join: []string{"node2:8221"}, JoinTimeout: time.Second}
-	cfg.Dial = func(context.Context, string) (net.Conn, error) { return nil, syscall.ECONNREFUSED }
-	var empty, contacted cluster.Info
+// A restarted node may know no member that could tell it of its removal. It therefore turns to its --join, unless a
+// leader contacts it within contactTimeout.
+func TestRestartedNodeTurnsToJoinAfterContactTimeout(t *testing.T) {
+	var empty, contacted, wasMember cluster.Info
 	contacted.Leader = "node2.b"
-	restarted := &server{cfg: cfg, restarted: true}
+	wasMember.WasMember = true
 	for name, tc := range map[string]struct {
-		server     *server
 		info       cluster.Info
 		runFor     time.Duration
-		wantRejoin bool
+		justJoined bool
+		wantDial   bool
 	}{
-		"after the timeout":       {server: restarted, info: empty, runFor: time.Minute, wantRejoin: true},
-		"before the timeout":      {server: restarted, info: empty, runFor: contactTimeout - removalPoll},
-		"contacted by a leader":   {server: restarted, info: contacted, runFor: time.Minute},
-		"with members in its log": {server: restarted, info: threeVoters(), runFor: time.Minute},
-		"without --join":          {server: &server{restarted: true}, info: empty, runFor: time.Minute},
-		"just joined":             {server: &server{cfg: cfg}, info: empty, runFor: time.Minute},
+		"with an empty log":       {info: empty, runFor: time.Minute, wantDial: true},
+		"with members in its log": {info: threeVoters(), runFor: time.Minute, wantDial: true},
+		"before the timeout":      {info: empty, runFor: contactTimeout - removalPoll},
+		"contacted by a leader":   {info: contacted, runFor: time.Minute},
+		"it has lost its leader":  {info: wasMember, runFor: time.Minute},
+		"just joined":             {info: empty, runFor: time.Minute, justJoined: true},
 	} {
-		log := logOf(t, tc.runFor, func(ctx context.Context, log *slog.Logger) {
-			tc.server.log = log
-			tc.server.backend = newBackend(tc.server.cfg)
-			err := tc.server.watchRemoval(ctx, &stubBackend{info: tc.info})
-			assert.NoError(t, err, name)
+		hasDialed := false
+		cfg := Config{Join: []string{"node2:8221"}}
+		cfg.Dial = func(context.Context, string) (net.Conn, error) {
+			hasDialed = true
+			return nil, syscall.ECONNREFUSED
+		}
+		s := &server{cfg: cfg, restarted: !tc.justJoined, identity: func() wal.Identity { return wal.Identity{} }}
+
+		logOf(t, tc.runFor, func(ctx context.Context, log *slog.Logger) {
+			s.log = log
+			assert.NoError(t, s.watchRemoval(ctx, &stubBackend{info: tc.info}), name)
 		})
 
-		assert.Equal(t, tc.wantRejoin, strings.Contains(log, "requesting to rejoin"), name)
+		assert.Equal(t, tc.wantDial, hasDialed, name)
 	}
 }
 
