@@ -35,7 +35,7 @@ func TestNodesLogTheSameFingerprintForEachRotationStep(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		oldKey, newKey := rpc.NewSecret()+"\n", rpc.NewSecret()+"\n"
 		keyFile := testkit.TempFile(t, "key", oldKey)
-		oldToken, newToken := "admin-4f1c9a7e4f1c\n", "hunter2-7c41d07c41\n"
+		oldToken, newToken := "admin-4f1c9a7e4f1c\n", "hunter2-7c41d07c41"
 		tokenFile := testkit.TempFile(t, "tokens", oldToken)
 		flags := []string{"--cluster-key", keyFile, "--token-file", tokenFile}
 		node1 := m.newNode("node1").start(append(flags, "--bootstrap")...).awaitReady()
@@ -45,8 +45,8 @@ func TestNodesLogTheSameFingerprintForEachRotationStep(t *testing.T) {
 			{keyFile, oldKey + newKey}, // Accept the new key.
 			{keyFile, newKey + oldKey}, // Use the new key.
 			{keyFile, newKey},          // Revoke the old key.
-			{tokenFile, oldToken + newToken},
-			{tokenFile, newToken},
+			{tokenFile, oldToken + newToken + " full\n"},
+			{tokenFile, newToken + "\n"},
 		}
 		for _, step := range steps {
 			testkit.WriteFile(t, step.path, step.text)
@@ -92,12 +92,17 @@ func TestLinkToTheNullDeviceRevokesAllTokens(t *testing.T) {
 }
 
 func TestNodeDoesNotStartWithAHeadingInItsTokenFile(t *testing.T) {
-	tokenFile := testkit.TempFile(t, "tokens", rpc.NewSecret()+"\n[apps]\n")
+	for heading, want := range map[string]string{
+		"[apps]":               "line 2: the first word is not a token",
+		"production-cluster-1": "line 2: only the file's first token may stand alone",
+	} {
+		tokenFile := testkit.TempFile(t, "tokens", rpc.NewSecret()+"\n"+heading+"\n")
 
-	code, _, stderr := runOnce(t, nil, "--token-file", tokenFile)
+		code, _, stderr := runOnce(t, nil, "--token-file", tokenFile)
 
-	assert.Equal(t, exitUsage, code)
-	assert.Contains(t, stderr, "line 2: the first word is not a token")
+		assert.Equal(t, exitUsage, code)
+		assert.Contains(t, stderr, want)
+	}
 }
 
 // A secret manager may hand over the cluster key once, through a named pipe.

@@ -74,6 +74,6 @@ func TestDisabledTokensAreLoggedOnce(t *testing.T) {
 		reload(ctx, slog.New(slog.NewTextHandler(&log, nil)), files)
 	})
 
-	assert.Equal(t, 1, strings.Count(log.String(), `their tokens are disabled, and no token gains full access" err="line 1: `), log.String())
+	assert.Equal(t, 1, strings.Count(log.String(), `their tokens are disabled, and no token gains full access unless it says full" err="line 1: `), log.String())
 	assert.Nil(t, file.Permissions("secret"))
 }

@@ -20,20 +20,21 @@ func newKey(t *testing.T) *rpc.Key {
 }
 
 func fingerprintOf(t *testing.T, text string, key *rpc.Key) Fingerprint {
-	f, err := openText(t, text)
+	f, err := openStrictly(t, text)
 	require.NoError(t, err)
 	return f.Fingerprint(key)
 }
 
 // A reader of the log must not be able to hash a guessed token and compare the result with the fingerprint.
 func TestFingerprintCannotConfirmAGuess(t *testing.T) {
-	admin := fingerprintOf(t, "admin", nil)
-	hunter2 := fingerprintOf(t, "hunter2", nil)
+	const guessable = "administrator-2027"
+	admin := fingerprintOf(t, guessable, nil)
+	hunter2 := fingerprintOf(t, "hunter2-hunter2-hunter2", nil)
 	assert.Equal(t, admin, hunter2, "without a cluster key, a weak token must not affect the fingerprint")
 	assert.Equal(t, 1, admin.Omitted)
 
-	withKey := fingerprintOf(t, "admin", newKey(t))
-	withOtherKey := fingerprintOf(t, "admin", newKey(t))
+	withKey := fingerprintOf(t, guessable, newKey(t))
+	withOtherKey := fingerprintOf(t, guessable, newKey(t))
 	assert.NotEqual(t, withKey, withOtherKey, "the fingerprint must depend on the cluster key")
 }
 
@@ -43,17 +44,17 @@ func TestFingerprintDependsOnMeaningOnly(t *testing.T) {
 		a, b string // two tokens
 	}{
 		{key: nil, a: rpc.NewSecret(), b: rpc.NewSecret()},
-		{key: newKey(t), a: "a", b: "b"},
+		{key: newKey(t), a: app, b: root},
 	} {
 		key, a, b := tc.key, tc.a, tc.b
-		original := fingerprintOf(t, a+" read:x write:y\n"+b, key)
+		original := fingerprintOf(t, a+" read:x write:y\n"+b+" full", key)
 
-		reformatted := fingerprintOf(t, "# note\r\n"+a+"\twrite:y read:x\r\n"+b+"\r\n", key)
+		reformatted := fingerprintOf(t, "# note\r\n"+a+"\twrite:y read:x\r\n"+b+"\tfull\r\n", key)
 		assert.Equal(t, original, reformatted)
 
 		for change, text := range map[string]string{
-			"tokens swapped":     b + " read:x write:y\n" + a,
-			"permission removed": a + " read:x\n" + b,
+			"tokens swapped":     b + " read:x write:y\n" + a + " full",
+			"permission removed": a + " read:x\n" + b + " full",
 			"lines swapped":      b + "\n" + a + " read:x write:y",
 		} {
 			changed := fingerprintOf(t, text, key)

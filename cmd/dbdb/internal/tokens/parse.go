@@ -9,9 +9,12 @@ import (
 	"dbdb/kvstore/api"
 )
 
-// This file parses a token file. Each line has a token, optionally followed by permissions such as
-// "read:config/". A token with permissions is scoped. A token without any is a full token, and may do
-// everything.
+// This file parses a token file. Each line has a token, followed by what it may do. A scoped token has permissions
+// such as "read:config/". A full token may do everything: it has the word "full", or it stands alone. slips.go says
+// where a node lets a token stand alone.
+
+// fullWord marks a full token.
+const fullWord = "full"
 
 // LineError describes the invalid lines of a file. It quotes none of their words, which may be secrets.
 type LineError struct{ problems []string }
@@ -34,6 +37,9 @@ type line struct {
 	err         error
 }
 
+// standsAlone reports whether the line has no word but its token.
+func (l line) standsAlone() bool { return l.text == l.token }
+
 // parse returns the lines that are not blank or comments.
 func parse(text string) (lines []line) {
 	for k, text := range strings.Split(text, "\n") {
@@ -55,13 +61,17 @@ func parse(text string) (lines []line) {
 
 // parsePermissions sorts the prefixes, so that equal permissions have the same Scope.
 func parsePermissions(words []string) (p api.Permissions, err error) {
-	p.Full = len(words) == 0
+	if len(words) == 0 || slices.Equal(words, []string{fullWord}) {
+		return api.Permissions{Full: true}, nil
+	}
 	for k, word := range words {
 		action, prefix, _ := strings.Cut(word, ":")
 		problem := ""
 		switch {
+		case word == fullWord:
+			problem = "is full, which must be the only word after its token: write comments after a #"
 		case action != "read" && action != "write":
-			problem = "is not read:<prefix> or write:<prefix>: write one token per line, and comments after a #"
+			problem = "is not read:<prefix>, write:<prefix> or full: write one token per line, and comments after a #"
 		case prefix == "": // A script may have expanded an unset variable.
 			problem = "has an empty prefix: write " + action + ":* for all keys"
 		case prefix != "*" && strings.HasSuffix(prefix, "*"):

@@ -7,10 +7,11 @@ import (
 	"regexp"
 )
 
-// This file rejects the lines on which a slip would grant access. A word alone on its line is a full token, so
-// without these rules a heading such as "[apps]" would be a password that anyone can guess.
+// This file rejects the lines on which a slip would grant access. A heading, or a token that has lost its permissions,
+// looks like a full token that stands alone. So only the file's first token may stand alone, and a later full token
+// says "full". The package's preinstall script repeats that rule, because it runs before the new binary is unpacked.
 //
-// The package's preinstall script repeats the rules for a start, because it runs before the new binary is unpacked.
+// The rule cannot protect the first token, so the other checks look for signs that it was not meant to be full.
 
 var (
 	// alphabet is the syntax of a bearer token in RFC 6750, §2.1.
@@ -30,8 +31,9 @@ var (
 	errMisplaced    = errors.New("write the token first, then a space, then its permissions on the same line")
 	errCommentedOut = errors.New("all permissions are commented out, which would give the token full access: " +
 		"remove the #, or the comment, or the whole line")
-	errWidened = errors.New("the token has lost all its permissions, so the node's next start would give it full access: " +
-		"put them back, or delete the line. For full access, generate a new token")
+	errAlone   = errors.New("only the file's first token may stand alone")
+	errWidened = errors.New("the token was scoped or disabled, but now stands alone as the first, so the node's next start " +
+		"would give it full access: write its permissions or the word full after it, or delete the line")
 )
 
 // hasTokenForm reports whether a word may be a token. Random text of 16 characters nearly always has a digit, which
@@ -42,9 +44,9 @@ func hasTokenForm(word string) bool {
 	return alphabet.MatchString(word) && (fitsWithDigit || fitsWithLetter)
 }
 
-// rejectSlips invalidates each line that breaks a rule of this file. wasScoped has the hashes of the scoped tokens of
-// earlier versions.
-func rejectSlips(lines []line, wasScoped map[[sha256.Size]byte]bool) {
+// rejectSlips invalidates each line that breaks a rule of this file. For limited, see table.limited.
+func rejectSlips(lines []line, limited map[[sha256.Size]byte]bool) {
+	first := lines[0]
 	for k := range lines {
 		l := &lines[k]
 		switch {
@@ -56,9 +58,14 @@ func rejectSlips(lines []line, wasScoped map[[sha256.Size]byte]bool) {
 			l.err = fmt.Errorf("%w (this may belong to the token of line %d)", errMisplaced, above.number)
 		case !hasTokenForm(l.token):
 			l.err = errForm
-		case l.permissions.Full && commentedPermission.MatchString(l.comment):
+		case !l.standsAlone():
+			// The line says what its token may do.
+		case l.token != first.token:
+			l.err = fmt.Errorf("%w, which is on line %d: put a # before whichever line is a heading, "+
+				"or write read:<prefix>, write:<prefix> or full after this token", errAlone, first.number)
+		case commentedPermission.MatchString(l.comment):
 			l.err = errCommentedOut
-		case l.permissions.Full && wasScoped[hash(l.token)]:
+		case limited[hash(l.token)]:
 			l.err = errWidened
 		}
 	}

@@ -3,6 +3,7 @@ package tokens
 import (
 	"testing"
 
+	"dbdb/kvstore/api"
 	"dbdb/rpc"
 	"dbdb/tests/testkit"
 
@@ -10,12 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A scoped token is followed by permissions, such as "read:a/". A full token has no such list, and may do everything.
-const root, app = "4f1c9a7e4f1c9a7e", "7c41d07c41d07c41"
-
-func openStrictly(t *testing.T, text string) (*File, error) {
-	return OpenStrict(testkit.TempFile(t, "tokens", text))
-}
+// heading has the form of a token.
+const heading = "production-cluster-1"
 
 func TestGeneratedTokensHaveTheForm(t *testing.T) {
 	for source, token := range map[string]string{
@@ -36,7 +33,7 @@ func TestGeneratedTokensHaveTheForm(t *testing.T) {
 
 func TestSlipFailsTheStartAndGrantsNothingAtAReload(t *testing.T) {
 	const notAToken = "line 2: the first word is not a token"
-	const commentedOut = "line 2: all permissions are commented out"
+	const alone = "line 2: only the file's first token may stand alone, which is on line 1"
 	const wrapped = "line 3: write the token first"
 	for slip, want := range map[string]string{
 		"[apps]":                         notAToken,
@@ -49,9 +46,13 @@ func TestSlipFailsTheStartAndGrantsNothingAtAReload(t *testing.T) {
 		app + "=read":                    notAToken,
 		app + ",read:a/":                 notAToken,
 		app + "#read:a/":                 notAToken,
-		app + " #read:a/":                commentedOut,
-		app + "\t## Write:a/ read:b/":    commentedOut,
-		app + " # the shop read:a/":      commentedOut,
+		app:                              alone,
+		app + " # read-only dashboard":   alone,
+		app + " #read:a/":                alone,
+		app + " # full":                  alone,
+		app + "\nfull":                   alone,
+		app + "\n  raed:a/":              alone,
+		heading:                          alone,
 		app + "\n  - read:a/":            wrapped,
 		app + "\n  read:a/":              wrapped,
 		app + "\nread:3f2a":              wrapped,
@@ -73,8 +74,16 @@ func TestSlipFailsTheStartAndGrantsNothingAtAReload(t *testing.T) {
 	}
 }
 
+func TestFirstTokenMustNotHaveItsPermissionsCommentedOut(t *testing.T) {
+	for _, rest := range []string{" #read:a/", "\t## Write:a/ read:b/", " # the shop read:a/"} {
+		_, err := openStrictly(t, app+rest)
+
+		assert.ErrorContains(t, err, "line 1: all permissions are commented out", rest)
+	}
+}
+
 func TestOtherCommentsAreNoSlip(t *testing.T) {
-	for _, rest := range []string{" # operators", " read:a/ #write:a/", " # read: the wiki"} {
+	for _, rest := range []string{" # operators", " read:a/ #write:a/", " # read: the wiki", " full # was read:a/"} {
 		_, err := openStrictly(t, app+rest)
 
 		assert.NoError(t, err, rest)
@@ -84,26 +93,15 @@ func TestOtherCommentsAreNoSlip(t *testing.T) {
 // Only the node can judge a client's token. A node of dbdbtest, for example, accepts any word.
 func TestClientMaySendAnyWord(t *testing.T) {
 	for _, token := range []string{"hunter2", "read:3f2a", "p@ss!"} {
-		f, err := openText(t, token+"\n")
+		f, err := Open(testkit.TempFile(t, "tokens", token+"\nanother\n"))
 
 		require.NoError(t, err)
 		assert.Equal(t, token, f.First())
 	}
 }
 
-func TestMisspelledPermissionOnTheNextLineDoesNotWidenItsToken(t *testing.T) {
-	f, err := openStrictly(t, root+"\n"+app+" read:a/\n")
-	require.NoError(t, err)
-
-	testkit.WriteFile(t, f.path, root+"\n"+app+"\n  raed:a/\n")
-	require.Error(t, f.Read())
-
-	assert.NotNil(t, f.Permissions(root))
-	assert.Nil(t, f.Permissions(app))
-}
-
 // afterEdits starts with the first version of a file, reloads each later version, and returns the last result.
-func afterEdits(t *testing.T, versions []string) (*File, error) {
+func afterEdits(t *testing.T, versions ...string) (*File, error) {
 	f, err := openStrictly(t, versions[0]+"\n")
 	require.NoError(t, err)
 	for _, text := range versions[1:] {
@@ -113,43 +111,105 @@ func afterEdits(t *testing.T, versions []string) (*File, error) {
 	return f, err
 }
 
-const appIsScoped, appIsFull = root + "\n" + app + " read:a/", root + "\n" + app
+func TestMisspelledPermissionOnTheNextLineDoesNotWidenANewFirstToken(t *testing.T) {
+	f, err := afterEdits(t, root, app+"\n  raed:a/")
+
+	require.Error(t, err)
+	assert.Nil(t, f.Permissions(app))
+}
+
+func TestPermissionOnTheNextLineDisablesTheFirstToken(t *testing.T) {
+	f, err := afterEdits(t, app, app+"\n  read:a/")
+
+	require.Error(t, err)
+	assert.Nil(t, f.Permissions(app))
+}
+
+func TestHeadingAboveTheFirstTokenGetsNoAccess(t *testing.T) {
+	f, err := afterEdits(t, root, heading+"\n"+root)
+
+	assert.ErrorContains(t, err, "put a # before whichever line is a heading")
+	assert.Nil(t, f.Permissions(heading))
+}
+
+const appIsScoped, appIsFull = app + " read:a/", app + " full"
 
 // An operator may take a token without permissions for one that may do nothing.
-func TestScopedTokenDoesNotBecomeFullAtAReload(t *testing.T) {
+func TestScopedFirstTokenDoesNotBecomeFullByStandingAlone(t *testing.T) {
 	for name, versions := range map[string][]string{
-		"permissions deleted":      {appIsScoped, appIsFull},
-		"reloaded again":           {appIsScoped, appIsFull, appIsFull},
-		"disabled by a typo first": {appIsScoped, appIsFull + " raed:a/", appIsFull},
-		"full at first":            {appIsFull, appIsScoped, appIsFull},
-		"removed first":            {appIsScoped, root, appIsFull},
-		"all tokens revoked first": {appIsScoped, "# none", "# none", appIsFull},
+		"permissions deleted":      {appIsScoped, app},
+		"reloaded again":           {appIsScoped, app, app},
+		"disabled by a typo first": {appIsScoped, app + " raed:a/", app},
+		"full at first":            {app, appIsScoped, app},
+		"removed first":            {appIsScoped, root, app},
+		"all tokens revoked first": {appIsScoped, "# none", "# none", app},
 	} {
-		f, err := afterEdits(t, versions)
+		f, err := afterEdits(t, versions...)
 
-		assert.ErrorContains(t, err, "line 2: the token has lost all its permissions", name)
+		assert.ErrorContains(t, err, "line 1: the token was scoped or disabled", name)
 		assert.Nil(t, f.Permissions(app), name)
-		assert.NotNil(t, f.Permissions(root), name)
 	}
 }
 
-func TestReloadGivesFullAccessToANewToken(t *testing.T) {
-	for name, versions := range map[string][]string{
-		"new token":              {root, appIsFull},
-		"new token after a typo": {root, appIsFull + " raed:a/", appIsFull},
+func TestRevokingTheFirstTokenPromotesNoDisabledLine(t *testing.T) {
+	for name, before := range map[string]string{
+		"a new line":     root,
+		"a scoped token": root + "\n" + appIsScoped,
+		"a full token":   root + "\n" + appIsFull,
+		"a former first": app,
 	} {
-		f, err := afterEdits(t, versions)
+		rootIsFirst := root + " full\n" + app
+
+		f, err := afterEdits(t, before, rootIsFirst, "# "+rootIsFirst)
+
+		assert.ErrorContains(t, err, "line 2: the token was scoped or disabled", name)
+		assert.Nil(t, f.Permissions(app), name)
+	}
+}
+
+func TestReloadGivesFullAccess(t *testing.T) {
+	const appended = root + "\n" + appIsFull
+	for name, versions := range map[string][]string{
+		"a new first token":                  {root, app},
+		"a new first token after a typo":     {root, app + " raed:a/", app},
+		"a later token that says so":         {root, appended},
+		"a scoped token that says so":        {appIsScoped, appIsFull},
+		"a refused first token that says so": {root, root + "\n" + app, app, appIsFull},
+		"a rotation":                         {root, appended, app},
+		"a rotation that ends in two saves":  {root, appended, app + "\n" + appIsFull, app},
+		"a rotation that forgot the word":    {root, root + "\n" + app, appended, app},
+		"a heading on top is deleted again":  {app, heading + "\n" + app, heading + "\n" + app, app},
+		"a token on top is moved down":       {app, root + " read:a/\n" + app, app + "\n" + root + " read:a/"},
+	} {
+		f, err := afterEdits(t, versions...)
 
 		require.NoError(t, err, name)
-		assert.True(t, f.Permissions(app).Full, name)
+		assert.Equal(t, &api.Permissions{Full: true}, f.Permissions(app), name)
 	}
+}
+
+func TestTokenThatSaysFullIsEnabledBesideAnInvalidLine(t *testing.T) {
+	f, err := afterEdits(t, root, root+"\n[apps]\n"+appIsFull)
+
+	require.Error(t, err)
+	assert.Equal(t, &api.Permissions{Full: true}, f.Permissions(app))
+}
+
+func TestRotationThatEndsWithoutANewlineKeepsTheNewToken(t *testing.T) {
+	f, err := openStrictly(t, root+"\n"+appIsFull+"\n")
+	require.NoError(t, err)
+	testkit.WriteFile(t, f.path, app)
+
+	require.NoError(t, f.Read())
+
+	assert.NotNil(t, f.Permissions(app))
 }
 
 // A reload may catch the file between a new token and its permissions.
-func TestNewFullTokenWithoutANewlineWaitsForTheNextReload(t *testing.T) {
+func TestNewFirstTokenWithoutANewlineWaitsForTheNextReload(t *testing.T) {
 	f, err := openStrictly(t, root+"\n")
 	require.NoError(t, err)
-	testkit.WriteFile(t, f.path, appIsFull)
+	testkit.WriteFile(t, f.path, app)
 
 	require.NoError(t, f.Read())
 	assert.Nil(t, f.Permissions(app))
