@@ -6,7 +6,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"strings"
 	"testing"
 
 	"dbdb/cmd/dbdb/internal/tokens"
@@ -18,7 +17,7 @@ import (
 
 // This file tests that the Debian package refuses an upgrade after which a running node would not start.
 
-// service is a systemd service that listens on all interfaces.
+// service is the systemd service of a node.
 type service struct {
 	conf    string   // the content of dbdb.conf
 	flags   []string // the arguments of its process
@@ -50,28 +49,31 @@ func (s service) upgrade(t *testing.T) (output string, err error) {
 	return string(combined), err
 }
 
-func TestPackageRefusesToUpgradeAnExposedNode(t *testing.T) {
+const firstToken, laterToken = "4f1c9a7e4f1c9a7e", "7c41d07c41d07c41"
+
+func TestPackageRefusesToUpgradeWithALaterTokenAlone(t *testing.T) {
+	valid := writeKey(t)
+	invalid := testkit.TempFile(t, "my tokens", firstToken+"\n\n"+laterToken+"\n")
 	for name, s := range map[string]service{
-		"no secrets":       {conf: "#DBDB_CLUSTER_KEY=key\n#DBDB_TOKEN_FILE=tokens\n"},
-		"only tokens":      {conf: "DBDB_TOKEN_FILE=" + writeKey(t)},
-		"no longer chosen": {conf: "DBDB_INSECURE=true\nDBDB_INSECURE=false\n"},
-		"a flag wins":      {conf: "DBDB_BIND=localhost\n", flags: []string{"--bootstrap", "--bind", "::"}},
+		"a variable":       {conf: " DBDB_TOKEN_FILE = \"" + invalid + "\"\r\n"},
+		"the last setting": {conf: "DBDB_TOKEN_FILE=" + valid + "\nDBDB_TOKEN_FILE=" + invalid},
+		"a flag wins":      {conf: "DBDB_TOKEN_FILE=" + valid, flags: []string{"--bootstrap", "--token-file", invalid}},
+		"a flag with =":    {flags: []string{"--token-file=" + invalid, "--bootstrap"}},
 	} {
 		output, err := s.upgrade(t)
 
 		assert.Error(t, err, name)
-		assert.Contains(t, output, "DBDB_INSECURE=true", name)
+		assert.Contains(t, output, invalid+":\n  line 3\n", name)
+		assert.NotContains(t, output, laterToken, name)
 	}
 }
 
-func TestPackageUpgradesANodeThatWillStart(t *testing.T) {
-	secret := writeKey(t)
+func TestPackageUpgradesANodeThatReadsNoInvalidTokenFile(t *testing.T) {
+	setting := "DBDB_TOKEN_FILE=" + testkit.TempFile(t, "tokens", firstToken+"\n"+laterToken+"\n")
 	for name, s := range map[string]service{
-		"both secrets": {conf: "DBDB_CLUSTER_KEY=" + secret + "\nDBDB_TOKEN_FILE=" + secret},
-		"as flags":     {flags: []string{"--cluster-key", secret, "--token-file=" + secret}},
-		"insecure":     {conf: " DBDB_INSECURE = \"true\"\r\n"},
-		"on loopback":  {conf: "DBDB_BIND=127.0.0.1\n"},
-		"stopped":      {stopped: true},
+		"no token file": {conf: "#" + setting},
+		"a flag wins":   {conf: setting, flags: []string{"--token-file", writeKey(t)}},
+		"stopped":       {conf: setting, stopped: true},
 	} {
 		output, err := s.upgrade(t)
 
@@ -80,19 +82,29 @@ func TestPackageUpgradesANodeThatWillStart(t *testing.T) {
 	}
 }
 
+// The running release accepts each of these files, unless it lacks the word "full".
 func TestPackageJudgesATokenFileAsTheNodeDoes(t *testing.T) {
-	const token = "4f1c9a7e4f1c9a7e"
-	for _, text := range []string{
-		"\ufeff" + token + " # operators\r\n\r\n", "# apps\r" + token + " read:a/ #write:a/", "a.b_c~d-e+f/ghi1==",
-		token[1:], strings.Repeat("a", 25), strings.Repeat("a", 26), strings.Repeat("-", 26),
-		token + "\n[team-1-applications]", token + " # Read:a/", token + " # not read:a/", "# " + token,
-	} {
+	const head = firstToken + "\n"
+	texts := []string{
+		"\ufeff# operators\r\n\r\n" + firstToken + " # since May\r\n",
+		"# operators\r" + firstToken + "\r" + laterToken + "\r",
+		firstToken + " read:a/\n" + laterToken,
+		head + firstToken,
+		head + "\ufeff# next file\n" + laterToken + " read:a/ #write:a/",
+		head + laterToken + " full",
+		head + laterToken + " # read-only dashboard",
+		head + "production-cluster-1",
+		"10000000000000000000001\n10000000000000000000002", // These are equal as floating-point numbers.
+	}
+	for _, space := range "\t\v\f\u0085\u00a0\u1680\u2000\u200a\u2028\u2029\u202f\u205f\u3000" {
+		texts = append(texts, head+laterToken+string(space)+"read:a/")
+	}
+	for _, text := range texts {
 		path := testkit.TempFile(t, "tokens", text)
 		_, nodeErr := tokens.OpenStrict(path)
 
-		output, err := service{conf: "DBDB_INSECURE=true\nDBDB_TOKEN_FILE=" + path}.upgrade(t)
+		output, err := service{conf: "DBDB_TOKEN_FILE=" + path}.upgrade(t)
 
 		assert.Equal(t, nodeErr == nil, err == nil, "%q: %s", text, output)
-		assert.NotContains(t, output, token[1:])
 	}
 }
