@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"net"
@@ -95,7 +96,19 @@ func (c Client) Send(ctx context.Context, addr string, r client.Request) (Respon
 		r.Header = http.Header{"Authorization": {"Bearer " + c.Tokens.ForNode()}}
 	}
 	resp, err := cmp.Or(c.sender, defaultClient.sender).Send(ctx, addr, r)
-	return Response{resp.Status, resp.Header, resp.Body}, err
+	return Response{resp.Status, resp.Header, resp.Body}, explainUnknownCA(err)
+}
+
+var errUnknownCA = errors.New("x509: certificate signed by unknown authority: pass that CA's certificate as --tls-ca")
+
+// explainUnknownCA names the flag that makes a peer's certificate trusted. It returns any other error as it is.
+func explainUnknownCA(err error) error {
+	_, isUnknown := errors.AsType[x509.UnknownAuthorityError](err)
+	_, lacksSystemCAs := errors.AsType[x509.SystemRootsError](err)
+	if isUnknown || lacksSystemCAs {
+		return &tls.CertificateVerificationError{Err: errUnknownCA}
+	}
+	return err
 }
 
 // IsUnresponsive reports whether a node accepted the connection and then timed out, so it is not down.
