@@ -48,11 +48,16 @@ func readToken(path string) (string, error) {
 		case len(words) == 0 || words[0][0] == '#':
 		case strings.ContainsFunc(words[0], unicode.IsControl): // The token would corrupt a request's header.
 			return "", errors.New("the token has a control character")
-		case len(words) > 1 && words[1][0] != '#' && !strings.HasPrefix(words[1], "read:") && !strings.HasPrefix(words[1], "write:"):
-			return "", errors.New("the file has several words on a line: only permissions, or a comment after a #, may follow the token")
+		case len(words) > 1 && !mayFollowToken(words[1]):
+			return "", errors.New("the file has several words on a line: only permissions, the word full, or a comment after a #, may follow the token")
 		default:
 			return words[0], nil
 		}
 	}
 	return "", errors.New("the file has no token")
+}
+
+// mayFollowToken reports whether a word may be the second on a line of a node's token file.
+func mayFollowToken(word string) bool {
+	return word == "full" || word[0] == '#' || strings.HasPrefix(word, "read:") || strings.HasPrefix(word, "write:")
 }
