@@ -22,24 +22,29 @@ func writeKey(t *testing.T) (path string) {
 	return testkit.TempFile(t, "cluster.key", secret)
 }
 
-// openPublicFile opens a file that everyone can read, as a shell does for >>.
-func openPublicFile(t *testing.T, content string) *os.File {
+// openWithMode opens a file that has the given content and mode, as a shell does for >>.
+func openWithMode(t *testing.T, content string, mode os.FileMode) *os.File {
 	file, err := os.OpenFile(testkit.TempFile(t, "tokens", content), os.O_WRONLY|os.O_APPEND, 0)
 	require.NoError(t, err)
 	t.Cleanup(func() { file.Close() })
-	require.NoError(t, file.Chmod(0o644))
+	require.NoError(t, file.Chmod(mode))
 	return file
 }
 
-func TestKeyMakesOnlyAnEmptyFilePrivate(t *testing.T) {
+func TestKeyMakesOnlyAnEmptyPublicFilePrivate(t *testing.T) {
+	const confirmation = "Only the file's owner can read the secret.\n"
 	for _, tc := range []struct {
 		content, wantMessage string
-		wantMode             os.FileMode
+		mode, wantMode       os.FileMode
 	}{
-		{content: "", wantMode: 0o600, wantMessage: "Only the file's owner can read the secret.\n"},
-		{content: "# tokens\n", wantMode: 0o644},
+		{mode: 0o644, wantMode: 0o600, wantMessage: confirmation},
+		{mode: 0o666, wantMode: 0o600, wantMessage: confirmation},
+		{mode: 0o600, wantMode: 0o600, wantMessage: confirmation},
+		{mode: 0o640, wantMode: 0o640},
+		{mode: 0o660, wantMode: 0o660},
+		{content: "# tokens\n", mode: 0o644, wantMode: 0o644},
 	} {
-		file := openPublicFile(t, tc.content)
+		file := openWithMode(t, tc.content, tc.mode)
 		var stderr strings.Builder
 
 		code := run(t.Context(), network{}, []string{"key"}, nil, cli.Streams{Out: file, Err: &stderr})
@@ -53,7 +58,7 @@ func TestKeyMakesOnlyAnEmptyFilePrivate(t *testing.T) {
 }
 
 func TestKeyWritesNoMessageIntoTheSecretsFile(t *testing.T) {
-	file := openPublicFile(t, "")
+	file := openWithMode(t, "", 0o644)
 
 	run(t.Context(), network{}, []string{"key"}, nil, cli.Streams{Out: file, Err: file})
 

@@ -6,19 +6,24 @@ import (
 	"os"
 )
 
-// MakePrivate restricts the file of "dbdb … > file" to its owner, because the shell has created it for everyone to
-// read. A file with content keeps its mode, because a node may already read it through its group.
+// MakePrivate restricts the file of "dbdb … > file" to its owner if everybody may read it, as is usual for a file that
+// the shell has created. Any other mode was somebody's choice, and stays: a node may read the file through its group.
+// A file with content keeps its mode too, because it may already have readers.
 //
-// MakePrivate reports a failure on standard error. After a success, it prints confirmation there, which may be empty.
+// MakePrivate reports a failure on standard error. If only the owner can read the file, it prints confirmation there,
+// which may be empty.
 func MakePrivate(s Streams, confirmation string) {
 	file, info := regularFile(s.Out)
 	if file == nil || info.Size() > 0 {
 		return
 	}
-	const groupAndOthers = 0o077
+	const groupReads, othersRead, groupAndOthers = 0o040, 0o004, 0o077
 	var err error
-	if info.Mode()&groupAndOthers != 0 {
-		err = file.Chmod(info.Mode() &^ groupAndOthers)
+	switch mode := info.Mode(); {
+	case mode&othersRead != 0:
+		err = file.Chmod(mode &^ groupAndOthers)
+	case mode&groupReads != 0:
+		return
 	}
 
 	if _, errInfo := regularFile(s.Err); os.SameFile(info, errInfo) {
