@@ -25,12 +25,16 @@ func (e *rejectedLeaseError) Error() string {
 
 func (e *rejectedLeaseError) Unwrap() []error { return []error{ErrLeaseExpired, e.rejection} }
 
-// Lease is a held lock: a key with a TTL that the client renews in the background.
+// Lease is a held lock: a key with a TTL that the client renews in the background, until [Lease.Release],
+// [Client.Close], or the loss or expiry of the lease.
 type Lease struct {
 	claim claim
 
-	ctx     context.Context
-	end     context.CancelCauseFunc
+	// The renewals last as long as held. The holder gets work, which also ends with the context of Lock. The holder
+	// may still be working then, so only held may decide when the lock becomes free.
+	held, work       context.Context
+	endHeld, endWork context.CancelCauseFunc
+
 	renewed chan struct{}
 
 	mu sync.Mutex
@@ -51,7 +55,10 @@ type Lease struct {
 //
 // The clock may jump past the end of the lease, because the machine was suspended or the clock was set forward. The
 // context then ends within a fifth of the TTL, and within 2 s, unless a renewal succeeds first.
-func (l *Lease) Context() context.Context { return l.ctx }
+//
+// The context also ends with the context that was passed to Lock. The lock is then still held and renewed, but the
+// context can no longer report its loss.
+func (l *Lease) Context() context.Context { return l.work }
 
 // Token returns the fencing token, which is larger for each later holder. It is the key's index.
 func (l *Lease) Token() uint64 { return l.claim.index }
@@ -80,6 +87,7 @@ func (l *Lease) Remaining() time.Duration {
 func (l *Lease) Renewed() <-chan struct{} { return l.renewed }
 
 // RenewalError returns the error of the last renewal that has finished, or nil if that renewal succeeded.
+// It is [ErrLeaseLost] once a renewal has found the key deleted or overwritten.
 func (l *Lease) RenewalError() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -98,21 +106,27 @@ func (l *Lease) Release() error {
 }
 
 func (l *Lease) start(ctx context.Context) {
-	l.ctx, l.end = l.claim.client.withLifetime(ctx)
+	l.held, l.endHeld = l.claim.client.withLifetime(context.WithoutCancel(ctx))
+	l.work, l.endWork = l.claim.client.withLifetime(ctx)
 	l.renewed = make(chan struct{}, 1)
 	go l.keepAlive()
+}
+
+// end stops both the holder's work and the renewals.
+func (l *Lease) end(cause error) {
+	l.endWork(cause)
+	l.endHeld(cause)
 }
 
 // keepAlive renews the lease until it ends. It keeps retrying unless the key is gone, because even a rejected token
 // may be replaced in time.
 func (l *Lease) keepAlive() {
-	defer l.end(nil)
 	interval := l.claim.renewalInterval()
 	go l.awaitExpiry()
 	pause := interval - (l.claim.ttl - l.Remaining())
-	for sleep(l.ctx, pause) {
+	for sleep(l.held, pause) {
 		begin := time.Now()
-		err := l.renew(l.ctx)
+		err := l.renew(l.held)
 		pause = interval - time.Since(begin)
 		switch err {
 		case nil:
@@ -129,9 +143,9 @@ func (l *Lease) keepAlive() {
 // awaitExpiry ends the lease in time, even while keepAlive waits for a renewal. It checks at least once per renewal
 // interval, because timers stop while the machine is suspended.
 func (l *Lease) awaitExpiry() {
-	for l.ctx.Err() == nil {
+	for l.held.Err() == nil {
 		left := l.expireIfDue()
-		sleep(l.ctx, min(left, l.claim.renewalInterval()))
+		sleep(l.held, min(left, l.claim.renewalInterval()))
 	}
 }
 

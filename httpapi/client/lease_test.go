@@ -67,6 +67,64 @@ func TestLeaseEndsBeforeAnotherClientHoldsTheLock(t *testing.T) {
 	})
 }
 
+// lockAndCancel takes the lock in Go's usual way, which ends the context as soon as Lock has returned.
+func lockAndCancel(t *testing.T, c *client.Client) *client.Lease {
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	defer cancel()
+	lease, err := c.Lock(ctx, lockKey, client.LockOptions{})
+	require.NoError(t, err)
+	return lease
+}
+
+func TestLockOutlastsItsContextUntilRelease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := newNode(t)
+		rival := dial(node)
+		lease := lockAndCancel(t, dial(node))
+		assert.Equal(t, context.Canceled, lease.Context().Err())
+
+		_, err := rival.Lock(t.Context(), lockKey, client.LockOptions{MaxWait: time.Minute})
+
+		assert.IsType(t, &client.LockedError{}, err)
+		require.NoError(t, lease.Release())
+		requireAbsent(t, rival, lockKey)
+	})
+}
+
+func TestRenewalsThatOutlastTheContextEnd(t *testing.T) {
+	for name, end := range map[string]func(*testing.T, *client.Client, *client.Lease){
+		"Release": func(t *testing.T, _ *client.Client, l *client.Lease) { require.NoError(t, l.Release()) },
+		"Close":   func(_ *testing.T, c *client.Client, _ *client.Lease) { c.Close() },
+		"loss":    func(t *testing.T, c *client.Client, _ *client.Lease) { set(t, c, lockKey, "another holder") },
+	} {
+		runInVirtualTime(t, name, func(t *testing.T) {
+			var renewals atomic.Int64
+			c := dialThrough(t, onRenewals(editingHeader(func(http.Header) { renewals.Add(1) })))
+			lease := lockAndCancel(t, c)
+			<-lease.Renewed()
+
+			end(t, c, lease)
+			time.Sleep(2 * time.Second) // Only the next renewal notices a loss.
+			renewals.Store(0)
+			time.Sleep(time.Minute)
+
+			assert.Zero(t, renewals.Load())
+		})
+	}
+}
+
+func TestCloseEndsTheContextOfALease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := dial(newNode(t))
+		lease := lock(t, c, client.LockOptions{})
+
+		c.Close()
+		<-lease.Context().Done()
+
+		assert.Equal(t, client.ErrClosed, context.Cause(lease.Context()))
+	})
+}
+
 func TestLeaseSurvivesFaults(t *testing.T) {
 	const ttl = 6 * time.Second
 	for name, faults := range map[string][]fault{
