@@ -2,6 +2,7 @@ package httpapi_test
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -23,7 +24,7 @@ import (
 // The cluster's clients send that first token.
 func scopedTokens(t *testing.T) dbdbtest.Option {
 	path := filepath.Join(t.TempDir(), "tokens")
-	require.NoError(t, os.WriteFile(path, []byte("app read:config/ write:a/\r\nother write:b/\r\nroot\r\n"), 0o600))
+	require.NoError(t, os.WriteFile(path, []byte("app read:config/ write:a\r\nother write:b/\r\nroot\r\n"), 0o600))
 	return dbdbtest.TokenFile(t, path)
 }
 
@@ -115,7 +116,11 @@ func TestWebUIWithAScopedToken(t *testing.T) {
 		t.Skip("starts a browser")
 	}
 	c := dbdbtest.New(t, 1, scopedTokens(t))
-	for _, key := range []string{"config/x", "a/x", "b/x"} {
+	keys := []string{"config/x", "a", "a-neighbor", "a/x", "b/x"}
+	for k := range 11 { // With these keys, the permission write:a covers one key more than a page shows.
+		keys = append(keys, fmt.Sprintf("a/%02d", k))
+	}
+	for _, key := range keys {
 		require.Equal(t, 204, send(apitest.Remote(c.Nodes[0].Addr), "PUT", "/v1/kv/"+key, "1", header("Authorization", "Bearer root")).Code)
 	}
 	proxy := testkit.Proxy{URL: c.Nodes[0].URL}
@@ -137,10 +142,15 @@ func TestWebUIWithAScopedToken(t *testing.T) {
 	p.Click("#cancel")
 
 	p.Click("#scope button:last-child")
-	p.Await(`document.querySelector('#list [data-key="a/x"]')`)
+	p.Await(`document.querySelector('#list [data-key="a"]') && document.querySelector('#list [data-key="a/10"]')`)
+	p.Picture("key-and-children.png")
+	assert.NotContains(t, p.Text("#list"), "a-neighbor")
+	p.Click("#next")
+	p.Await(`document.querySelector('#list li:only-child [data-key="a/x"]')`)
+
 	p.Click("#prefix")
 	p.Press("Home", "b")
-	p.Await(`document.querySelector('#list-error').textContent.includes('needs read:ba/,')`)
+	p.Await(`document.querySelector('#list-error').textContent.includes('With read:ba,')`)
 	p.Picture("list-denied.png")
 	assert.Empty(t, p.Text("#list"))
 	p.Visit("about:blank") // so that no refresh adds a problem

@@ -52,10 +52,10 @@ export async function fetchReport() {
   return response.json()
 }
 
-// fetchKeys returns a page of keys, and whether more follow. A response holds about 1 MiB, so fetchKeys
-// omits the values if they would shorten the page.
-export async function fetchKeys({ prefix, after, stale = false, values = true }) {
-  const query = new URLSearchParams({ prefix, after, limit: keysPerPage, values })
+// fetchKeys returns a page of keys, and whether more follow. range is either { prefix } or { key }.
+// A response holds about 1 MiB, so fetchKeys omits the values if they would shorten the page.
+export async function fetchKeys(range, { after, stale = false, values = true }) {
+  const query = new URLSearchParams({ ...range, after, limit: keysPerPage, values })
   if (stale) query.set('consistency', 'stale')
   const response = await send(`v1/kv?${query}`, { signal: AbortSignal.timeout(5000) })
   if (!response.ok) throw await errorFrom(response)
@@ -66,8 +66,16 @@ export async function fetchKeys({ prefix, after, stale = false, values = true })
   const keys = lines.slice(0, -1)
   const { more } = lines.at(-1)
   const isShortened = more && keys.length < keysPerPage
-  if (isShortened && values) return fetchKeys({ prefix, after, stale, values: false })
+  if (isShortened && values) return fetchKeys(range, { after, stale, values: false })
   return { keys, more }
+}
+
+// fetchTree is like fetchKeys, for one key and the keys under its slash.
+export async function fetchTree(key, options) {
+  const root = await fetchKeys({ key }, options)
+  const children = await fetchKeys({ prefix: `${key}/` }, options)
+  const keys = [...root.keys, ...children.keys]
+  return { keys: keys.slice(0, keysPerPage), more: children.more || keys.length > keysPerPage }
 }
 
 // fetchKey returns a key's index and TTL, and either its value or the problem with reading it as text.

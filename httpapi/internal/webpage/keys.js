@@ -1,5 +1,5 @@
 // The list of keys, with its filter and its pages.
-import { fetchKeys } from './api.js'
+import { fetchKeys, fetchTree } from './api.js'
 import { $, el, setText } from './dom.js'
 import { editKey, editNewKey } from './editor.js'
 import { keyLabel, valuePreview } from './format.js'
@@ -7,6 +7,10 @@ import { TokenError } from './token.js'
 
 let after = ''   // the key before this page
 let lastKey = '' // the last key of this page
+
+// The permission read:app allows no scan of the prefix app, which would also match apple. Once the node has
+// denied such a filter, treeFilter holds it, and the list shows the key app and the keys under app/.
+let treeFilter
 
 // Refreshes are numbered, because their responses may arrive out of order.
 let lastStarted = 0
@@ -23,7 +27,11 @@ async function refresh() {
     setText($('list-error'), page.warning ?? '')
   } catch (error) {
     if (id <= lastShown) return
-    if (error.scope) {
+    const isPermission = error.scope?.split(' ').map(prefixOf).includes(prefix)
+    if (isPermission && treeFilter !== prefix) {
+      treeFilter = prefix
+      refresh()
+    } else if (error.scope) {
       lastShown = id
       showDenied(error)
     } else {
@@ -35,16 +43,21 @@ async function refresh() {
 // readPage reads linearizably. Without a quorum, it returns this node's own state with a warning.
 async function readPage(prefix) {
   try {
-    return await fetchKeys({ prefix, after })
+    return await fetchPage(prefix, { after })
   } catch (error) {
     if (error.scope || error instanceof TokenError) throw error
-    const page = await fetchKeys({ prefix, after, stale: true })
+    const page = await fetchPage(prefix, { after, stale: true })
     return { ...page, warning: 'These keys may be stale: this node cannot confirm them with a quorum.' }
   }
 }
 
+function fetchPage(prefix, options) {
+  return prefix === treeFilter ? fetchTree(prefix, options) : fetchKeys({ prefix }, options)
+}
+
 function goToFirstPage() {
   after = ''
+  treeFilter = undefined // The token may have gained a permission.
   refresh()
 }
 
@@ -53,9 +66,14 @@ function goToNextPage() {
   refresh()
 }
 
-// filterByPermission lists the keys that a permission such as read:user/ or write:* covers.
+// prefixOf returns the prefix of a permission such as read:user/ or write:*.
+function prefixOf(permission) {
+  return permission.replace(/^\w+:(\*$)?/, '')
+}
+
+// filterByPermission lists the keys that a permission covers.
 function filterByPermission(permission) {
-  $('prefix').value = permission.replace(/^\w+:(\*$)?/, '')
+  $('prefix').value = prefixOf(permission)
   goToFirstPage()
 }
 
