@@ -101,7 +101,8 @@ func TestRenewalsThatOutlastTheContextEnd(t *testing.T) {
 			var renewals atomic.Int64
 			c := dialThrough(t, onRenewals(editingHeader(func(http.Header) { renewals.Add(1) })))
 			lease := lockAndCancel(t, c)
-			<-lease.Renewed()
+			time.Sleep(2 * time.Second)
+			require.NotZero(t, renewals.Load())
 
 			end(t, c, lease)
 			time.Sleep(2 * time.Second) // Only the next renewal notices a loss.
