@@ -119,7 +119,7 @@ func TestPlanOfARestoreCreatesNothing(t *testing.T) {
 	code, stdout, _ := n.runRestore(wholeBackup)
 
 	assert.Equal(t, exitUsage, code)
-	assert.Regexp(t, `(?s)3f2a….*index: 9.*keys: +2 .*size: +276 B.*Stop all nodes.*replace it`, stdout)
+	assert.Regexp(t, `(?s)3f2a….*index: 9.*keys: +2 .*size: +276 B.*Restore only one node.*Stop all nodes.*replace it`, stdout)
 	assert.NotContains(t, stdout, "Warning")
 	assert.NoDirExists(t, n.dir)
 }
@@ -155,6 +155,25 @@ func TestRestoreOfABadFileCreatesNothing(t *testing.T) {
 		assert.Contains(t, stderr, "Nothing was changed")
 		assert.NoDirExists(t, n.dir)
 	}
+}
+
+func TestRestoreRefusesADamagedExport(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		lost := m.newNode("node1").start("--bootstrap").awaitReady()
+		lost.outputOf("set", "balance", "100")
+		lost.outputOf("set", "binary", "\xff")
+		lost.outputOf("set", "lock", "<\u0085>", "--ttl", "1h")
+		backup := lost.outputOf("export")
+		n := m.newNode("node2")
+
+		code, _, stderr := n.runRestore(strings.Replace(backup, `"100"`, `"900"`, 1), "--yes")
+
+		assert.Equal(t, exitData, code)
+		assert.Contains(t, stderr, "does not match its checksum")
+		assert.NotContains(t, stderr, "import", "an import would store the damage")
+		assert.NoDirExists(t, n.dir)
+		n.restoreFrom(backup)
+	})
 }
 
 func TestRestoreKeepsTheLogOfANode(t *testing.T) {

@@ -31,6 +31,7 @@ var (
 		placeholder string
 	}{
 		{regexp.MustCompile(`\b[0-9a-f]{4}…`), "<ID>"},
+		{regexp.MustCompile(`"checksum":\d+`), `"checksum":<N>`}, // It covers the cluster's ID.
 		{regexp.MustCompile(`\bterm(":| )\d+`), "term$1<N>"},
 		{regexp.MustCompile(`\b([0-9a-f]{8}(-\d+)?|[0-9a-f]{12}|[0-9a-f]{32})\b`), "<ID>"},
 		{regexp.MustCompile(`\b\d\d:\d\d:\d\d\b`), "<time>"},

@@ -98,5 +98,29 @@ func (c *Contents) CheckWhole() error {
 	if m.KeyCount == nil {
 		return nil
 	}
-	return m.CheckKeys(c.keys)
+	if err := m.CheckKeys(c.keys); err != nil {
+		return fmt.Errorf(`%w; if that is intended, remove "keyCount" and any "checksum" from its last line`, err)
+	}
+	return nil
+}
+
+// CheckUnchanged returns an error if the marker shows that the data has changed since the export. CheckWhole must have
+// succeeded. Only a restore calls this method, because people edit the files that they import.
+func (c *Contents) CheckUnchanged() error {
+	const advice = "Unless you have edited it, it is damaged, so use another copy. To accept it as it is, remove %q from its last line"
+	m := c.marker
+	if m.repeatedIndex != nil && uint64(*m.repeatedIndex) != m.Index() {
+		return fmt.Errorf(`its last line has %d in "index", but %d in "since". `+advice, *m.repeatedIndex, m.Index(), "index")
+	}
+	if m.Checksum == nil {
+		return nil
+	}
+	var actual checksum
+	for _, e := range c.Entries {
+		actual.addEntry(e)
+	}
+	if actual.total(m.Since) != *m.Checksum {
+		return fmt.Errorf("its data does not match its checksum. "+advice, "checksum")
+	}
+	return nil
 }

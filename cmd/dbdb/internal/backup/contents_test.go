@@ -25,7 +25,10 @@ func readWhole(text string) (*Contents, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c, c.CheckWhole()
+	if err := c.CheckWhole(); err != nil {
+		return nil, err
+	}
+	return c, c.CheckUnchanged()
 }
 
 func TestWholeBackupsInEveryLayout(t *testing.T) {

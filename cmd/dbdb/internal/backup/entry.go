@@ -57,7 +57,7 @@ func (e RawEntry) value() (string, error) {
 		return "", errors.New(`use either "value" or "base64"`)
 	}
 	var binary []byte
-	if e.Base64[0] != '"' || json.Unmarshal(e.Base64, &binary) != nil {
+	if !bytes.HasPrefix(e.Base64, []byte(`"`)) || json.Unmarshal(e.Base64, &binary) != nil {
 		return "", errors.New(`"base64" must be a string in base64`)
 	}
 	return string(binary), nil
@@ -65,7 +65,7 @@ func (e RawEntry) value() (string, error) {
 
 // unquote decodes a valid JSON value if it is a string. Most strings have no escapes, and need no decoder.
 func unquote(quoted json.RawMessage) (text string, isString bool) {
-	if !bytes.HasPrefix(quoted, []byte(`"`)) {
+	if len(quoted) < len(`""`) || quoted[0] != '"' {
 		return "", false
 	}
 	if !bytes.Contains(quoted, []byte(`\`)) {

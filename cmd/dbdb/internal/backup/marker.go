@@ -1,8 +1,6 @@
 package backup
 
 import (
-	"crypto/sha256"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -21,6 +19,8 @@ type Marker struct {
 	Since string // the cluster and the log index, as in "3f2a61d0-9"
 	More  bool   // the marker ends a page, not the backup
 	manifest
+
+	repeatedIndex *looseNumber // the field "index", which repeats the index in Since
 }
 
 // manifest describes the exported keys. Older backups have only the prefix, and those of curl have no manifest.
@@ -28,7 +28,9 @@ type manifest struct {
 	Prefix      *string      `json:"prefix"`
 	KeyCount    *looseNumber `json:"keyCount"`
 	KeyChecksum looseNumber  `json:"keyChecksum"` // the sum of keyHash, so the order of lines does not matter
-	Stale       bool         `json:"stale,omitempty"`
+	// Checksum covers all that a restore uses. Backups of 1.14.0 and earlier have none.
+	Checksum *looseNumber `json:"checksum"`
+	Stale    bool         `json:"stale,omitempty"`
 	// Uncommitted is set if the keys come from a data directory, whose last entries may not be committed. The index
 	// then says nothing about which of two backups is newer: a deposed leader can have the longest log.
 	Uncommitted bool `json:"uncommitted,omitempty"`
@@ -36,20 +38,24 @@ type manifest struct {
 	OriginalPrefix []byte `json:"originalPrefix,omitempty"`
 }
 
-// looseNumber accepts an integer below 2^53 as other tools rewrite it: 4, 4.0, "4" or 1.8e+15.
+// looseNumber accepts an integer, also as other tools rewrite one below 2^53: 4.0, "4" or 1.8e+15.
 type looseNumber uint64
 
 // UnmarshalJSON reads anything else as 0, so that damaged metadata does not prevent a plain import.
 func (n *looseNumber) UnmarshalJSON(text []byte) error {
-	f, _ := strconv.ParseFloat(strings.Trim(string(text), `"`), 64)
+	digits := strings.Trim(string(text), `"`)
+	if exact, err := strconv.ParseUint(digits, 10, 64); err == nil {
+		*n = looseNumber(exact)
+		return nil
+	}
+	f, _ := strconv.ParseFloat(digits, 64)
 	*n = looseNumber(f)
 	return nil
 }
 
 // keyHash ignores the prefix, so that a backup stays valid when its keys and its prefix are renamed together.
 func keyHash(key, prefix string) uint32 {
-	hash := sha256.Sum256([]byte(strings.TrimPrefix(key, prefix)))
-	return binary.BigEndian.Uint32(hash[:])
+	return hash32([]byte(strings.TrimPrefix(key, prefix)))
 }
 
 // Cluster returns the start of the ID of the cluster that was exported.
@@ -88,17 +94,17 @@ func (m Marker) CheckPrefix(keys iter.Seq[string]) error {
 func (m Marker) CheckKeys(keys iter.Seq[string]) error {
 	prefix := m.Scope()
 	var count looseNumber
-	var checksum uint32
+	var sum uint32
 	for key := range keys {
 		count++
-		checksum += keyHash(key, prefix)
+		sum += keyHash(key, prefix)
 	}
 	switch {
 	case len(prefix) < len(m.OriginalPrefix) && strings.HasPrefix(string(m.OriginalPrefix), prefix):
 		return fmt.Errorf("the prefix was widened from %q to %q, which covers keys that were not exported", m.OriginalPrefix, prefix)
 	case count != *m.KeyCount:
 		return fmt.Errorf("the file's key count is %d, but the export's was %d", count, *m.KeyCount)
-	case checksum != uint32(m.KeyChecksum):
+	case sum != uint32(m.KeyChecksum):
 		return errors.New("keys were renamed or replaced after the export")
 	}
 	return nil

@@ -91,6 +91,7 @@ func (r *Reader) Next() (Line, error) {
 		r.markers++
 		if !o.More {
 			r.marker = new(o.Marker)
+			r.marker.repeatedIndex = o.Index
 		}
 	}
 }
