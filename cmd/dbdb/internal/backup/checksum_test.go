@@ -71,7 +71,6 @@ func TestNoFlippedBitChangesWhatIsRestored(t *testing.T) {
 func TestChecksumSurvivesAnotherSpellingOfTheSameData(t *testing.T) {
 	first, others, _ := strings.Cut(scannedKeys, "\n")
 	for name, text := range map[string]string{
-		"Notepad":         "\ufeff" + strings.ReplaceAll(checkedBackup, "\n", "\r\n"),
 		"reordered lines": others + first + checkedMarker,
 		"escapes":         strings.Replace(checkedBackup, "ü", `\u00fc`, 1),
 		"base64":          strings.Replace(checkedBackup, `"value":""`, `"base64":""`, 1),

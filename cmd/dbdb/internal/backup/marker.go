@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"os"
 	"regexp"
 	"strconv"
 	"strings"
@@ -116,19 +115,13 @@ var (
 	prefixPattern      = regexp.MustCompile(`"prefix":\s*("(?:\\.|[^"\\])*")`)
 )
 
-// PeekMarker searches the end of a file for the marker's fields Since, Prefix and Uncommitted, and does not move
-// the file's offset. Since is "" if the file has no marker.
-func PeekMarker(f *os.File) (m Marker, err error) {
-	info, err := f.Stat()
+// PeekMarker searches the end of a file for the marker's fields Since, Prefix and Uncommitted. Since is "" if the file
+// has no marker.
+func PeekMarker(file io.ReaderAt, size int64) (m Marker, err error) {
+	tail, err := readTail(file, size)
 	if err != nil {
 		return m, err
 	}
-	buf := make([]byte, 8<<10) // This is enough for a marker with the longest prefix.
-	n, err := f.ReadAt(buf, max(0, info.Size()-int64(len(buf))))
-	if err != nil && err != io.EOF {
-		return m, err
-	}
-	tail := buf[:n]
 	for _, match := range sincePattern.FindAllSubmatch(tail, -1) {
 		m.Since = string(match[1])
 	}
@@ -140,4 +133,17 @@ func PeekMarker(f *os.File) (m Marker, err error) {
 		}
 	}
 	return m, nil
+}
+
+// readTail returns the end of a file as UTF-8, with enough text for a marker that has the longest prefix.
+func readTail(file io.ReaderAt, size int64) ([]byte, error) {
+	const (
+		tailBytes = 16 << 10
+		unitBytes = 2 // the size of a code unit of UTF-16, and so of its byte order mark
+	)
+	start := max(unitBytes, size-tailBytes)
+	start -= start % unitBytes
+	byteOrderMark := io.NewSectionReader(file, 0, unitBytes)
+	tail := io.NewSectionReader(file, start, tailBytes+unitBytes)
+	return io.ReadAll(asUTF8(io.MultiReader(byteOrderMark, tail)))
 }

@@ -61,7 +61,7 @@ type Reader struct {
 	marker   *Marker // nil unless the last line was a marker that ends a backup
 }
 
-// NewReader returns a Reader, or an error if the input is not UTF-8 text.
+// NewReader returns a Reader, or an error if the input is not text.
 func NewReader(in io.Reader) (*Reader, error) {
 	values, err := newValueReader(in)
 	return &Reader{values: values}, err
