@@ -111,6 +111,9 @@ func (r *Reader) keyLine(o *object) (Line, error) {
 // LineNumber returns the number of the last line that was read.
 func (r *Reader) LineNumber() int { return r.values.line }
 
+// IsExport reports whether a key has had an index so far. The keys of a hand-written list have none.
+func (r *Reader) IsExport() bool { return r.isExport }
+
 // The remaining methods describe the whole input, so call them after Next has returned io.EOF.
 
 // Marker returns the marker that ends the input, or nil.
