@@ -120,16 +120,6 @@ func Parse(specs []Flag, args []string, takes Words) (words, given []string, err
 	return words, given, nil
 }
 
-// IsSwitchedOn reports whether a command line turns on the named switch. Unlike Parse, it sets no flag, and so reads
-// none of the files that flags name.
-func IsSwitchedOn(args []string, name string) bool {
-	return slices.ContainsFunc(args, func(arg string) bool {
-		given, value, hasValue := split(arg)
-		isTrue, _ := strconv.ParseBool(value)
-		return strings.HasPrefix(arg, "-") && given == name && (isTrue || !hasValue)
-	})
-}
-
 // invalidValue returns the error for a value that the named flag or variable has rejected.
 func invalidValue(name, value string, err error) error {
 	if secret, ok := errors.AsType[*redact.Error](err); ok {
