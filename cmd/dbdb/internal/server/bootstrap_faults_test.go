@@ -170,7 +170,7 @@ func (r *bootstrapRun) repair() {
 		}
 	}
 	cfg := server.RecoverConfig{DataDir: survivor.Dir, Confirmed: true, Client: r.sender, Out: r.t.Output()}
-	err := server.Recover(cfg)
+	err := server.Recover(r.t.Context(), cfg)
 	if errors.Is(err, server.ErrData) {
 		r.wipe(survivor) // The survivor never received the log, so all data is lost.
 	} else {

@@ -370,7 +370,7 @@ func TestRecoverEndsTheFormation(t *testing.T) {
 			}
 			cfg := server.RecoverConfig{DataDir: c.founder.Dir, Confirmed: true, Client: c.sender, Out: t.Output()}
 
-			err := server.Recover(cfg)
+			err := server.Recover(t.Context(), cfg)
 
 			require.NoError(t, err)
 			assert.NoFileExists(t, filepath.Join(c.founder.Dir, "forming.json"))

@@ -46,7 +46,7 @@ func TestOnlyRunningVotersPreventRecovery(t *testing.T) {
 				{ID: "node2.b", Role: raft.Voter, HTTPAddr: address(2)},
 				{ID: "node3.c", Role: role, HTTPAddr: address(3)},
 			}
-			return r.checkQuorumLost()
+			return r.checkQuorumLost(t.Context())
 		}
 
 		learnerErr := checkWithNode3As(raft.Learner)
