@@ -27,6 +27,10 @@ type Status struct {
 	// Replaying is set until the state machine has applied the log with which this server started, or
 	// a first entry if it had none. Until then, the state machine may lack any amount of its data.
 	Replaying bool
+	// Lagging is set while this server lacks committed entries, and a read cannot count on their being
+	// applied within Config.ReadTimeout. A server that has just started, or has heard no leader for that
+	// long, is lagging until it has caught up.
+	Lagging bool
 	// Stopped is set in a node's final status, which describes a follower without a leader.
 	Stopped bool
 	// SameLeader ends once a newer Status has another Leader or Term, or reports this server's
@@ -99,10 +103,18 @@ func (n *Node) nextStatus(previous *Status) *Status {
 	}
 	wasReplaying := previous == nil || previous.Replaying
 	hasReplayed := core.LastApplied > 0 && core.LastApplied >= min(n.restoredIndex, core.LastIndex)
+	isReplaying := wasReplaying && !hasReplayed
+	// A server that hears no leader knows only an old commit index. So does a server that is replaying, if its
+	// leader has restarted too.
+	if core.Leader != "" && core.LeaderHeard == 0 && !isReplaying {
+		n.lag.hear(core.LeaderCommit, now)
+	}
+	n.lag.advance(core.LastApplied, now)
 	return &Status{
 		Status:        core,
 		LeaderContact: now.Sub(n.leaderHeardAt),
-		Replaying:     wasReplaying && !hasReplayed,
+		Replaying:     isReplaying,
+		Lagging:       core.LastApplied < core.LeaderCommit && !n.lag.isCurrent(now),
 		LeaderChanges: n.leaders.changes,
 		CommitStall:   now.Sub(n.stalledSince),
 	}
