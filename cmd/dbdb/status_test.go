@@ -72,3 +72,33 @@ func TestStatusOfAnOldCopyBeginsWithItsCause(t *testing.T) {
 		assert.Regexp(t, "^node3 has halted, because it has lost entries ", node3.printedStatus())
 	})
 }
+
+func TestStatusNamesAnExcludedFollowerAndItsCure(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		node1, node2 := m.newPair()
+		node3 := m.newNode("node3").start("--join", node1.addr()).awaitReady()
+		node3.shutDown()
+		trueDir, oldCopy := node3.dir, node3.clone().dir
+		checkServing(t, node1, node2, node3.start().awaitReady())
+		node3.shutDown()
+		node3.withDataDir(oldCopy).start().awaitLog("lost entries")
+		node3.shutDown()
+
+		node3.withDataDir(trueDir).start()
+		checkServing(t, node1, node2)
+		time.Sleep(3 * time.Second)
+
+		for _, n := range []*testNode{node1, node2, node3} {
+			assert.Regexp(t, `^The cluster serves\. No other node may fail until node3 has caught up\. `+
+				`The leader has excluded node3, which had lost entries\. .* run "dbdb transfer"`, n.printedStatus())
+		}
+		status, _ := node3.call("GET", "/readyz", "")
+		assert.Equal(t, http.StatusServiceUnavailable, status)
+
+		code, _, stderr := m.runOnce(nil, "transfer", "--http", node1.addr())
+		require.Equal(t, 0, code, stderr)
+		checkServing(t, node3.awaitReady(), node1, node2)
+		time.Sleep(2 * time.Second)
+		assert.Regexp(t, "^The cluster serves. One node may fail.\n", node1.printedStatus())
+	})
+}

@@ -5,7 +5,6 @@ import "dbdb/kvstore/cluster/internal/monitor"
 // What the tests of other packages need not know.
 const (
 	RetryPause = retryPause
-	MaxLag     = monitor.MaxLag
 	MaxEvents  = monitor.MaxEvents
 )
 

@@ -83,7 +83,7 @@ func TestNodeThatCannotServeIsNotReady(t *testing.T) {
 		"no log yet":      {func(i *cluster.Info) { i.Configuration.Members = nil }, "[-]member failed: this node has not received its membership yet\n"},
 		"no leader":       {func(i *cluster.Info) { i.Leader = "" }, "[-]leader failed: no leader is known\n"},
 		"a silent leader": {func(i *cluster.Info) { i.LeaderContact = time.Second }, "[-]leader failed: last contact with node1 was 1s ago\n"},
-		"a backlog":       {func(i *cluster.Info) { i.LeaderCommit += 1001 }, "[-]applied failed: 1001 committed entries are not applied yet\n"},
+		"a backlog":       {func(i *cluster.Info) { i.LeaderCommit, i.Lagging = 18, true }, "[-]applied failed: this node is catching up: it has applied 16 of 18 committed entries\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFake(node2, node1)
@@ -97,9 +97,16 @@ func TestNodeThatCannotServeIsNotReady(t *testing.T) {
 	}
 }
 
-func TestNodeAtTheLimitsIsReady(t *testing.T) {
+func TestNodeAtTheLimitOfSilenceIsReady(t *testing.T) {
 	f := newFake(node2, node1)
-	f.State.LeaderContact, f.State.LeaderCommit = 400*time.Millisecond, f.State.LastApplied+cluster.MaxLag
+	f.State.LeaderContact = 400 * time.Millisecond
+	assert.Equal(t, 200, send(newServer(t, f), "GET", "/readyz", "").Code)
+}
+
+// Under many writers, a follower is thousands of entries behind whenever an fsync takes a little longer.
+func TestNodeThatAppliesItsBacklogInTimeIsReady(t *testing.T) {
+	f := newFake(node2, node1)
+	f.State.LeaderCommit += 50_000
 	assert.Equal(t, 200, send(newServer(t, f), "GET", "/readyz", "").Code)
 }
 

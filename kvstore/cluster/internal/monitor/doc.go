@@ -22,6 +22,6 @@
 //   - summary.go: the report's verdict on the cluster's health.
 //   - advice.go: what all messages advise after a disaster.
 //   - quota.go: the cluster's storage quota, and the warnings about it.
-//   - certificate.go: the warnings about HTTPS certificates.
+//   - warnings.go: the warnings about certificates, token files and excluded members.
 //   - metrics.go: request counts and latencies.
 package monitor

@@ -13,7 +13,8 @@ import (
 )
 
 func TestSummary(t *testing.T) {
-	member := api.StatusReply{Cluster: "3f2a"}
+	member := api.StatusReply{Cluster: "3f2a", Ready: true}
+	unready := api.NodeReport{Answers: true, Status: api.StatusReply{Cluster: "3f2a"}}
 	up, down, behind := api.NodeReport{Answers: true, Status: member}, api.NodeReport{}, api.NodeReport{Answers: true, Status: member, Behind: true}
 	refuses := api.NodeReport{Refused: "cluster ID mismatch"}
 	led := api.NodeReport{Answers: true, Status: api.StatusReply{Cluster: "3f2a", Leader: "node3", Ready: true}}
@@ -28,11 +29,12 @@ func TestSummary(t *testing.T) {
 		{[]api.NodeReport{up, down, up}, "node1", "The cluster serves. No other node may fail until node2 is back.", "warning"},
 		{[]api.NodeReport{up, behind, up}, "node1", "The cluster serves. No other node may fail until node2 has caught up.", "warning"},
 		{[]api.NodeReport{up, up, up, down, behind}, "node1", "The cluster serves. No other node may fail until node4 is back and node5 has caught up.", "warning"},
+		{[]api.NodeReport{up, unready, up}, "node1", "The cluster serves, but node2 is not ready.", "warning"},
 		{[]api.NodeReport{up}, "node1", "The cluster serves. It has only one node, which must not fail.", "warning"},
 		{[]api.NodeReport{up, up}, "node1", "The cluster serves. No node may fail: 2 of 2 must be up.", "warning"},
 		{[]api.NodeReport{up, behind, down}, "node1", "The cluster cannot write until node2 has caught up.", "bad"},
 		{[]api.NodeReport{up, led, down}, "", "This node is cut off from the leader: node1 hears from none, but node2 last reported node3 as the leader.", "bad"},
-		{[]api.NodeReport{up, up, down}, "", "The cluster does not serve: the nodes are electing a leader.", "bad"},
+		{[]api.NodeReport{unready, unready, down}, "", "The cluster does not serve: the nodes are electing a leader.", "bad"},
 		{[]api.NodeReport{up, down, down}, "", "This node is cut off: node1 reaches no other node, and 2 of 3 are needed. If node2 and node3 are down, start node2 or node3; otherwise check the network. " + RecoveryAdvice + ".", "bad"},
 		{[]api.NodeReport{up, refuses, down}, "", "This node is cut off: node1 reaches no other node, and 2 of 3 are needed. If node3 is down, start node3; otherwise check the network. " + RecoveryAdvice + ".", "bad"},
 		{[]api.NodeReport{up, refuses, refuses}, "", "This node is cut off: node1 reaches no other node, and 2 of 3 are needed. node2 and node3 run, but refuse it.", "bad"},
@@ -50,7 +52,7 @@ func TestSummary(t *testing.T) {
 
 func TestSummaryCountsNoLearners(t *testing.T) {
 	node := func(name, role string) api.NodeReport {
-		return api.NodeReport{Member: api.Member{Name: name, Role: role}, Answers: true, Status: api.StatusReply{Cluster: "3f2a"}}
+		return api.NodeReport{Member: api.Member{Name: name, Role: role}, Answers: true, Status: api.StatusReply{Cluster: "3f2a", Ready: true}}
 	}
 	nodes := []api.NodeReport{node("node1", "voter"), node("node2", "voter"), node("node3", "learner")}
 	assert.Equal(t, "The cluster serves. No node may fail: 2 of 2 must be up.", summaryOf(Info{Name: "node1", Cluster: "3f2a"}, "node1", nodes, "").Text)

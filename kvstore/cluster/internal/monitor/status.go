@@ -37,6 +37,7 @@ func (mon *Monitor) Status(info Info) api.StatusReply {
 		Forming:         info.Forming,
 		Storage:         new(mon.storage(info)),
 		Certificate:     mon.certificate.Load(),
+		TokenFile:       info.TokenFile,
 	}
 	if info.Halted {
 		status.Halted = info.Waits
@@ -91,6 +92,7 @@ func (mon *Monitor) memberStatus(info Info, m api.Member) api.MemberStatus {
 		if peer.ID == id {
 			status.MatchIndex = &peer.MatchIndex
 			status.NextIndex = &peer.NextIndex
+			status.LostEntries = peer.LostEntries
 			status.CatchingUp = catchingUp(peer, info.LastIndex)
 		}
 	}
