@@ -124,7 +124,8 @@ func assertDescribes(t *testing.T, schema *openapi3.Schema, typ reflect.Type, pa
 			if field.Anonymous {
 				continue
 			}
-			name, optional := strings.CutSuffix(field.Tag.Get("json"), ",omitempty")
+			name, option, _ := strings.Cut(field.Tag.Get("json"), ",")
+			optional := option == "omitempty" || option == "omitzero"
 			if names = append(names, name); !optional {
 				required = append(required, name)
 			}
