@@ -51,7 +51,9 @@ func watchDuring(t *testing.T, flag string, change hostChange) (warnings int, er
 		defer cancel()
 		mount(change.before)
 		var g errgroup.Group
-		Watch(ctx, &g, Options{Paths: map[string]string{flag: link}, MountTable: table, Logger: log.Logger(), Place: placed(0, 1)})
+		Watch(ctx, &g, Options{
+			Paths: map[string]string{flag: link}, MountTable: table, Logger: log.Logger(), Place: placed(0, 1), PublishRename: func() {},
+		})
 		synctest.Wait()
 		mount(change.after)
 		if change.isUndone {

@@ -97,3 +97,23 @@ func TestReplacedMountCausesARollingRestart(t *testing.T) {
 		}
 	})
 }
+
+func TestRenameAboveAMountedDirectoryStaysInTheStatus(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir, err := filepath.EvalSymlinks(filepath.Dir(testkit.TempFile(t, "tokens", "")))
+		require.NoError(t, err)
+		mountOf := func(source string) string {
+			return fmt.Sprintf("61 25 8:1 %s %s rw - ext4 /dev/sda1 rw\n", source, dir)
+		}
+		table := testkit.TempFile(t, "mountinfo", mountOf("/srv/project/secrets"))
+		c := newCluster(t, 1, func(cfg *server.Config) {
+			cfg.SecretPaths = map[string]string{"--token-file": filepath.Join(dir, "tokens")}
+			cfg.MountTable = table
+		})
+
+		testkit.WriteFile(t, table, mountOf("/srv/renamed/secrets"))
+		time.Sleep(time.Minute)
+
+		c.requireResponse(c.Nodes[0], "GET", "/v1/cluster", 200, "On node1, the mounted secrets may be outdated until a restart")
+	})
+}

@@ -37,6 +37,7 @@ func (mon *Monitor) Status(info Info) api.StatusReply {
 		Forming:         info.Forming,
 		Storage:         new(mon.storage(info)),
 		Certificate:     mon.certificate.Load(),
+		MountRenamed:    mon.mountRenamed.Load(),
 		TokenFile:       info.TokenFile,
 	}
 	if info.Halted {

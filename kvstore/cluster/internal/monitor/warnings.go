@@ -32,6 +32,17 @@ func tokenFileWarning(status api.StatusReply) string {
 	return ""
 }
 
+// NoteRenamedMount sets MountRenamed in this node's status.
+func (mon *Monitor) NoteRenamedMount() { mon.mountRenamed.Store(true) }
+
+// mountWarning describes a directory of secrets that the host may have swapped for another.
+func mountWarning(status api.StatusReply) string {
+	if !status.MountRenamed {
+		return ""
+	}
+	return "mounted secrets may be outdated until a restart, because the host has renamed a folder above them"
+}
+
 // withNodeWarnings adds each node's warning to a summary, unless warningOf returns "". Nodes with the
 // same warning share a sentence. A node that does not respond is skipped, because its files may have
 // been replaced since its last response.
