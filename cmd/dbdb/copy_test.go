@@ -33,7 +33,8 @@ func TestMemberRefusesAnotherRaftPortWithoutMovedFrom(t *testing.T) {
 		copied := node2.clone().start()
 
 		copied.awaitFailure(exitData, "%s belongs to the member at %s, but the flags put this node at %s. "+
-			"If the node has moved, add --moved-from %[2]s. If the directory is a copy, do not start it, "+
+			"If the node has moved, add --moved-from %[2]s. If all nodes have moved, also list their new HTTP addresses in --peers. "+
+			"If the directory is a copy, do not start it, "+
 			"because it could take over the original's cluster: "+
 			`save its keys with "dbdb export --data-dir %[1]s --to <file>". `+
 			`"dbdb diff" compares that file with a cluster, and "dbdb import --copy" fills another cluster with it`,

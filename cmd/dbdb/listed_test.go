@@ -118,6 +118,50 @@ func TestDrillWithThePeersOfProductionHaltsOnlyItself(t *testing.T) {
 	})
 }
 
+// The second node has no flag that lists the first.
+func TestRestoredNodeRaisesTheAlarmWhenItsJoinBeginsToServe(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, m *machine) {
+		nodes := m.restoredEverywhere()
+		first := nodes[1].start("--join", nodes[0].addr()).awaitReady()
+
+		nodes[0].start("--bootstrap")
+
+		first.awaitSummary("Split brain")
+	})
+}
+
+// stranger is another program, which counts the requests and the tokens that it receives.
+type stranger struct{ requests, tokens atomic.Int32 }
+
+func (m *machine) serveStranger(addr string) *stranger {
+	s := &stranger{}
+	server := m.serve(addr, func(_ http.ResponseWriter, r *http.Request) {
+		s.requests.Add(1)
+		if r.Header.Get("Authorization") != "" {
+			s.tokens.Add(1)
+		}
+	})
+	m.t.Cleanup(func() { server.Close() })
+	return s
+}
+
+func TestEmptyNodeSendsNoTokenToAnotherProgram(t *testing.T) {
+	for _, flag := range []string{"--join", "--peers"} {
+		t.Run(flag, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T, m *machine) {
+				addr := m.freeAddr()
+				stranger := m.serveStranger(addr)
+
+				m.newNode("node1").start(flag, addr, "--token-file", writeKey(t))
+
+				time.Sleep(longAfter)
+				assert.NotZero(t, stranger.requests.Load())
+				assert.Zero(t, stranger.tokens.Load())
+			})
+		})
+	}
+}
+
 func TestMemberSendsNoTokenToAProgramAtAFormerMembersAddress(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, m *machine) {
 		tokens := "--token-file=" + writeKey(t)
@@ -127,20 +171,13 @@ func TestMemberSendsNoTokenToAProgramAtAFormerMembersAddress(t *testing.T) {
 			n.awaitReady()
 		}
 		nodes[2].shutDown()
-		var requests, withToken atomic.Int32
-		stranger := m.serve(nodes[2].addr(), func(w http.ResponseWriter, r *http.Request) {
-			requests.Add(1)
-			if r.Header.Get("Authorization") != "" {
-				withToken.Add(1)
-			}
-		})
-		defer stranger.Close()
+		stranger := m.serveStranger(nodes[2].addr())
 
 		nodes[1].shutDown()
 		nodes[1].start("--join", nodes[2].addr(), tokens).awaitReady()
 		time.Sleep(longAfter)
 
-		assert.NotZero(t, requests.Load())
-		assert.Zero(t, withToken.Load())
+		assert.NotZero(t, stranger.requests.Load())
+		assert.Zero(t, stranger.tokens.Load())
 	})
 }

@@ -9,7 +9,6 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"time"
 )
 
 // This file has the last line of a backup, and checks the keys against that line.
@@ -69,13 +68,6 @@ func (m Marker) Index() uint64 {
 	_, digits, _ := strings.Cut(m.Since, "-")
 	index, _ := strconv.ParseUint(digits, 10, 64)
 	return index
-}
-
-// HasClockIndex reports whether the cluster began its log at the Unix time in microseconds, as it does after a recovery,
-// a restore or --advance-index. No log grows that far by itself.
-func (m Marker) HasClockIndex() bool {
-	longAgo := time.Date(1980, time.January, 1, 0, 0, 0, 0, time.UTC)
-	return m.Index() > uint64(longAgo.UnixMicro())
 }
 
 // Scope returns the prefix of the keys. It is "" if the backup has all keys, and if the marker names no prefix.

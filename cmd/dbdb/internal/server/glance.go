@@ -3,9 +3,11 @@ package server
 import (
 	"context"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"dbdb/cmd/dbdb/internal/httpclient"
 	"dbdb/httpapi/client"
@@ -14,6 +16,7 @@ import (
 
 // This file asks an address for its cluster, without a token. An address in the flags or in the configuration may have
 // passed to any other program. So a member sends its token only to an address that has named the member's cluster.
+// A node that has yet to join a cluster sends it only to an address that has responded like a dbdb node.
 
 // sighting is what a node tells anybody about itself.
 type sighting struct {
@@ -45,20 +48,49 @@ func isSameCluster(a, b string) bool {
 func (r prober) glance(ctx context.Context, addr string) sighting {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
+	resp, err := r.readiness(ctx, addr)
+	n := sighting{addr: addr, cluster: clusterOf(resp), soleVoterOf: resp.Header.Get(api.SoleVoterHeader)}
+	n.isReady = n.cluster != "" && resp.Status == http.StatusOK
+	n.isHidden = accessError(addr, resp, err) != nil
+	return n
+}
+
+// readiness requests /readyz without a token.
+func (r prober) readiness(ctx context.Context, addr string) (httpclient.Response, error) {
 	anonymous := r.Client
 	anonymous.Tokens = nil
 	request := client.Request{Path: "/readyz", Header: http.Header{api.ClusterHeader: {api.AnyCluster}}}
-	resp, err := anonymous.Send(ctx, addr, request)
-	return newSighting(addr, resp, err)
+	return anonymous.Send(ctx, addr, request)
 }
 
-func newSighting(addr string, resp httpclient.Response, err error) sighting {
-	n := sighting{addr: addr, soleVoterOf: resp.Header.Get(api.SoleVoterHeader), isHidden: accessError(addr, resp, err) != nil}
+func clusterOf(resp httpclient.Response) string {
 	if id := resp.Header.Get(api.ClusterHeader); id != api.AnyCluster { // Another program may echo the request's header.
-		n.cluster = id
+		return id
 	}
-	n.isReady = n.cluster != "" && resp.Status == http.StatusOK
-	return n
+	return ""
+}
+
+// firstCheck matches the start of the /readyz of a node that is not ready.
+var firstCheck = regexp.MustCompile(`^\[[+-]\](running|` + api.HaltedCheck + `) `)
+
+// Get sends a request with the token, but only to an address that responds like a dbdb node. Otherwise it returns the
+// response that has shown the difference.
+func (r prober) Get(ctx context.Context, addr, path string) (httpclient.Response, error) {
+	if r.Tokens != nil {
+		resp, err := r.readiness(ctx, addr)
+		if clusterOf(resp) == "" && !firstCheck.Match(resp.Body) {
+			return resp, err
+		}
+	}
+	return r.Client.Get(ctx, addr, path)
+}
+
+// getTimeout is probeTimeout for a Get on a new connection, which takes one more round trip if there is a token.
+func (r prober) getTimeout() time.Duration {
+	if r.Tokens != nil {
+		return probeTimeout + probeTimeout/3
+	}
+	return probeTimeout
 }
 
 // glanceAtAll queries all addresses concurrently. Each query has its own connection, as in probePeers.

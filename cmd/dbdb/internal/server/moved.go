@@ -23,6 +23,12 @@ const movedPoll = 500 * time.Millisecond
 // findMovedMembers tells the transport where --peers has the members. It returns when the cluster has recorded this
 // node's move. The transport uses such an address only while the member's configured address is unreachable.
 func (s *server) findMovedMembers(ctx context.Context, m *membership) {
+	hint := time.AfterFunc(contactTimeout, func() {
+		if m.node.Status().Leader == "" {
+			s.log.Warn("this node has moved, and finds no leader: if the other nodes have moved too, list all new HTTP addresses in --peers")
+		}
+	})
+	defer hint.Stop()
 	for isRunning := true; isRunning; isRunning = cluster.Pause(ctx, movedPoll) {
 		status := m.node.Status()
 		self, _ := status.Configuration.Member(status.ID)

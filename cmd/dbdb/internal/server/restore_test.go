@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"dbdb/cmd/dbdb/internal/backup"
+	"dbdb/cmd/dbdb/internal/clockindex"
 	"dbdb/kvstore"
 	"dbdb/raft"
 	"dbdb/raft/wal"
@@ -52,7 +53,7 @@ func requireRestored(t *testing.T, disk *simdisk.Disk) {
 	require.NoError(t, r.read(disk, "node1"))
 	require.Equal(t, []raft.Member{r.self}, r.before.Members)
 	require.Equal(t, raft.Voter, r.self.Role)
-	require.Greater(t, r.state.Snapshot.Index, clockIndex()/2)
+	require.Greater(t, r.state.Snapshot.Index, clockindex.Now()/2)
 	x, _ := r.store.Entry("x")
 	require.Equal(t, savedKey, x)
 }

@@ -2,11 +2,10 @@ package server
 
 import (
 	"fmt"
-	"time"
 
+	"dbdb/cmd/dbdb/internal/clockindex"
 	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
-	"dbdb/raft"
 	"dbdb/raft/wal"
 	"dbdb/rpc"
 )
@@ -69,10 +68,11 @@ func (ours standing) reactionTo(caller rpc.Rival) reaction {
 // standingOf returns the standing of a node whose Raft runs.
 func standingOf(info cluster.Info) standing {
 	members := len(info.Configuration.Members)
+	_, isListed := info.Configuration.Member(info.ID)
 	switch {
-	case members == 0:
-		return leaderless // The node has just joined, and only its log will show what kind of cluster it is in.
-	case members == 1 && hasJumped(info.LastIndex):
+	case members <= 1 && !isListed:
+		return leaderless // The node has just joined, and only more of its log will show what kind of cluster it is in.
+	case members == 1 && clockindex.HasJumped(info.LastIndex):
 		return aloneAfterJump
 	case members == 1 && info.Forming == "":
 		return alone
@@ -80,16 +80,10 @@ func standingOf(info cluster.Info) standing {
 		return grown // The node has created its cluster together with --peers, which are about to join.
 	case info.Leader == "":
 		return leaderless
-	case hasJumped(info.LastIndex):
+	case clockindex.HasJumped(info.LastIndex):
 		return grownAfterJump
 	}
 	return grown
-}
-
-// hasJumped reports whether a log has jumped to clockIndex. No log grows so far by its entries.
-func hasJumped(index raft.Index) bool {
-	longAgo := time.Date(1980, time.January, 1, 0, 0, 0, 0, time.UTC)
-	return index > raft.Index(longAgo.UnixMicro())
 }
 
 // meet reacts to a call from another cluster. Only the node that is called reacts, so one reused address cannot stop a
