@@ -61,8 +61,8 @@ func rejectSlips(lines []line, limited map[[sha256.Size]byte]bool) {
 		case !l.standsAlone():
 			// The line says what its token may do.
 		case l.token != first.token:
-			l.err = fmt.Errorf("%w, which is on line %d: put a # before whichever line is a heading, "+
-				"or write read:<prefix>, write:<prefix> or full after this token", errAlone, first.number)
+			l.err = fmt.Errorf("%w, and that is the word on line %d. If either line is a heading, put a # before it. "+
+				"Otherwise write read:<prefix>, write:<prefix> or full after this token", errAlone, first.number)
 		case commentedPermission.MatchString(l.comment):
 			l.err = errCommentedOut
 		case limited[hash(l.token)]:

@@ -33,7 +33,7 @@ func TestGeneratedTokensHaveTheForm(t *testing.T) {
 
 func TestSlipFailsTheStartAndGrantsNothingAtAReload(t *testing.T) {
 	const notAToken = "line 2: the first word is not a token"
-	const alone = "line 2: only the file's first token may stand alone, which is on line 1"
+	const alone = "line 2: only the file's first token may stand alone, and that is the word on line 1"
 	const wrapped = "line 3: write the token first"
 	for slip, want := range map[string]string{
 		"[apps]":                         notAToken,
@@ -128,7 +128,7 @@ func TestPermissionOnTheNextLineDisablesTheFirstToken(t *testing.T) {
 func TestHeadingAboveTheFirstTokenGetsNoAccess(t *testing.T) {
 	f, err := afterEdits(t, root, heading+"\n"+root)
 
-	assert.ErrorContains(t, err, "put a # before whichever line is a heading")
+	assert.ErrorContains(t, err, "If either line is a heading, put a # before it. Otherwise write")
 	assert.Nil(t, f.Permissions(heading))
 }
 
