@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"maps"
 	"net/http"
 	"slices"
 	"sync"
@@ -58,7 +59,7 @@ func (c *Client) writeKeys(ctx context.Context, write call) (*attempt, error) {
 		}
 		deduplicates := p.value != ""
 		write.hedged = deduplicates
-		write.Header = given.Clone()
+		write.Header = maps.Clone(given)
 		write.position = nil
 		if deduplicates {
 			write.Header.Set(idempotencyKeyHeader, key)

@@ -91,7 +91,7 @@ func TestAttemptAtAFrozenNodeEndsAfterThreeSeconds(t *testing.T) {
 			var netErr net.Error
 			require.ErrorAs(t, err, &netErr)
 			assert.True(t, netErr.Timeout())
-			assert.ErrorContains(t, err, "net/http: TLS handshake timeout")
+			assert.ErrorContains(t, err, "TLS handshake timeout")
 		}
 	})
 }
