@@ -30,11 +30,12 @@ type response struct {
 	chunked     bool         // set if the body uses the chunked transfer encoding
 	body        []byte       // the part of the body that has not been sent yet
 	out         bytes.Buffer // the bytes of one write to the connection
+	date        dateCache
 }
 
 func newResponse(c *conn) *response {
 	w := responsePool.Get().(*response)
-	*w = response{conn: c, header: w.header, body: w.body[:0], out: w.out}
+	*w = response{conn: c, header: w.header, body: w.body[:0], out: w.out, date: w.date}
 	clear(w.header)
 	return w
 }
@@ -118,9 +119,9 @@ func (w *response) send(extra []byte, isFinal bool) error {
 // handler's headers, sorted by name, and then the headers that the server adds.
 func (w *response) appendHead(stopping bool) {
 	w.WriteHeader(http.StatusOK)
-	w.out.WriteString("HTTP/1.1 " + strconv.Itoa(w.status) + " " + http.StatusText(w.status) + "\r\n")
+	w.appendLine("HTTP/1.1 ", strconv.Itoa(w.status), " ", http.StatusText(w.status))
 	_ = w.header.Write(&w.out)
-	w.appendHeader("Date", time.Now().UTC().Format(http.TimeFormat))
+	w.appendHeader("Date", w.date.now())
 	bodyless := w.status == http.StatusNoContent || w.status == http.StatusNotModified // RFC 9110 §8.6
 	_, hasLength := w.header["Content-Length"]
 	if w.chunked {
@@ -136,8 +137,25 @@ func (w *response) appendHead(stopping bool) {
 	w.out.WriteString("\r\n")
 }
 
-func (w *response) appendHeader(name, value string) {
-	for _, part := range []string{name, ": ", value, "\r\n"} {
+func (w *response) appendHeader(name, value string) { w.appendLine(name, ": ", value) }
+
+func (w *response) appendLine(parts ...string) {
+	for _, part := range parts {
 		w.out.WriteString(part)
 	}
+	w.out.WriteString("\r\n")
+}
+
+// dateCache formats the Date header only once a second.
+type dateCache struct {
+	second int64
+	text   string
+}
+
+func (d *dateCache) now() string {
+	now := time.Now()
+	if now.Unix() != d.second {
+		d.second, d.text = now.Unix(), now.UTC().Format(http.TimeFormat)
+	}
+	return d.text
 }
