@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
+	"math"
 	"os"
 	"regexp"
 	"strconv"
@@ -125,6 +126,20 @@ func TestSummaryNamesEveryLossOfEveryStore(t *testing.T) {
 	require.Contains(t, r.Picture(), "dragonboat")
 }
 
+func TestFailoverIsLostOnlyBeyondTheSpread(t *testing.T) {
+	const load = "SIGSTOP, equal timeouts"
+	summaryWithMedian := func(ours float64) string {
+		r := Results{Stores: Stores[:2], Loads: []string{load}, Values: map[Cell][]float64{
+			{"failover-ms", load, "dbdb"}: {ours}, {"fastest-ms", load, "dbdb"}: {200}, {"slowest-ms", load, "dbdb"}: {500},
+			{"failover-ms", load, "etcd"}: {250}, {"fastest-ms", load, "etcd"}: {190}, {"slowest-ms", load, "etcd"}: {390},
+		}}
+		return summarize(t, r.Table())
+	}
+
+	require.NotContains(t, summaryWithMedian(270), "etcd: ")
+	require.Contains(t, summaryWithMedian(400), "etcd: failover-ms")
+}
+
 // summary is a row of the page's table.
 type summary struct {
 	main   figureLine
@@ -135,7 +150,8 @@ type summary struct {
 func summarize(t *testing.T, raw string) string {
 	var rows []*summary
 	byLoad := map[string]*summary{}
-	for _, line := range parseRaw(t, raw) {
+	lines := parseRaw(t, raw)
+	for _, line := range lines {
 		if byLoad[line.load] == nil {
 			byLoad[line.load] = &summary{losses: map[string][]string{}}
 		}
@@ -145,7 +161,8 @@ func summarize(t *testing.T, raw string) string {
 			rows = append(rows, row)
 		}
 		for _, store := range Stores[1:] {
-			if loses(line.unit, line.medians[Stores[0]], line.medians[store], line.ratios[store]) {
+			isWorse := loses(line.unit, line.medians[Stores[0]], line.medians[store], line.ratios[store])
+			if isWorse && !isDraw(lines, line.load, store) {
 				row.losses[store] = append(row.losses[store], line.unit)
 			}
 		}
@@ -188,4 +205,23 @@ func loses(unit, ours, theirs, printedRatio string) bool {
 	default:
 		return ratio > 1
 	}
+}
+
+// isDraw reports whether a load repeats a fault, and each store's median failover lies within the other's range. Both
+// stores draw their timeouts at random, so chance decides such a difference.
+func isDraw(lines []figureLine, load, store string) bool {
+	figure := func(unit, store string) float64 {
+		for _, line := range lines {
+			value, err := strconv.ParseFloat(strings.ReplaceAll(line.medians[store], ",", ""), 64)
+			if line.load == load && line.unit == unit && err == nil {
+				return value
+			}
+		}
+		return math.NaN() // Every comparison with it is false.
+	}
+	isWithin := func(one, other string) bool {
+		median := figure("failover-ms", one)
+		return figure("fastest-ms", other) <= median && median <= figure("slowest-ms", other)
+	}
+	return isWithin(Stores[0], store) && isWithin(store, Stores[0])
 }
