@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/http"
+	"sync/atomic"
 	"time"
 )
 
@@ -14,12 +16,13 @@ const maxResponseBytes = 8 << 20
 
 // body is a response body whose Read fails if the node stays silent. Time between Reads does not count.
 type body struct {
-	source  io.Reader
-	client  *Client
-	attempt *attempt
-	conn    *conn
-	timeout time.Duration
-	size    int
+	source   io.Reader
+	client   *Client
+	attempt  *attempt
+	conn     *conn
+	timeout  time.Duration
+	size     int
+	isClosed atomic.Bool
 	// ignoreContext stops the end of the call's context from interrupting conn. It returns false if that is too late.
 	ignoreContext func() bool
 }
@@ -36,6 +39,9 @@ func (c *Client) newBody(conn *conn, a *attempt) *body {
 }
 
 func (b *body) Read(p []byte) (int, error) {
+	if b.isClosed.Load() {
+		return 0, http.ErrBodyReadAfterClose
+	}
 	b.conn.timeout.Reset(b.timeout)
 	n, err := b.source.Read(p)
 	b.conn.timeout.Stop()
@@ -82,11 +88,12 @@ func (b *body) finish(mustClose bool) {
 	if mustClose || isInterrupted {
 		b.conn.interrupt()
 	}
-	b.conn.endUpload()
+	_ = b.conn.endUpload() // The response matters more.
 }
 
 // Close also closes the connection, because a watch usually ends when its node fails.
 func (b *body) Close() error {
+	b.isClosed.Store(true)
 	b.finish(true)
 	b.conn.Close()
 	return nil
