@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -44,6 +45,45 @@ func TestInputThatCtrlCHasEndedIsNotStored(t *testing.T) {
 			assert.Contains(t, stderr.String(), "interrupted")
 			assert.Empty(t, n.keys(), tc.command)
 		}
+	})
+}
+
+// spreadingSignal is a context that has ended, but has not yet canceled the contexts that were derived from it.
+type spreadingSignal struct {
+	context.Context
+	hasEnded atomic.Bool
+}
+
+func (*spreadingSignal) SetRule(cli.SIGINTRule) {}
+func (s *spreadingSignal) CatchUp()             { s.hasEnded.Store(true) }
+
+func (s *spreadingSignal) Err() error {
+	if s.hasEnded.Load() {
+		return context.Canceled
+	}
+	return s.Context.Err()
+}
+
+func TestImportSendsNoLastBatchWhileCtrlCSpreads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		signal := &spreadingSignal{Context: t.Context()}
+		input := strings.NewReader(`{"key":"a","value":"1"}`)
+
+		code := n.exec(cli.WithSignals(signal, signal), input, io.Discard, io.Discard, "import")
+
+		assert.Equal(t, exitFailure, code)
+		assert.Empty(t, n.keys())
+	})
+}
+
+func TestCtrlCBeforeTheFirstKeyDoesNotBlameTheFormat(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var stderr strings.Builder
+
+		newNode(t).exec(withLateSignal(t), strings.NewReader(""), io.Discard, &stderr, "import")
+
+		assert.Equal(t, "dbdb: interrupted. Nothing was stored\n", stderr.String())
 	})
 }
 
