@@ -1,6 +1,7 @@
 package run
 
 import (
+	"context"
 	"math/rand/v2"
 	"net"
 	"sync/atomic"
@@ -62,13 +63,35 @@ func (l *ClientLink) DropWrites() { l.dropsUpTo.Store(l.dials.Load()) }
 // wrap returns a connection that suffers the link's faults. connNumber is the number that conn got from l.dials.
 func (l *ClientLink) wrap(conn net.Conn, connNumber int64) net.Conn {
 	dropsWrites := func() bool { return connNumber <= l.dropsUpTo.Load() }
-	return linkConn{Conn: testkit.DropWrites(conn, dropsWrites), link: l}
+	open, markClosed := context.WithCancel(context.Background())
+	return linkConn{Conn: testkit.DropWrites(conn, dropsWrites), link: l, closed: open.Done(), markClosed: markClosed}
 }
 
 // linkConn applies Cut, Delay and Lossy to a connection.
 type linkConn struct {
 	net.Conn
-	link *ClientLink
+	link       *ClientLink
+	closed     <-chan struct{}
+	markClosed func()
+}
+
+func (c linkConn) Close() error {
+	c.markClosed()
+	return c.Conn.Close()
+}
+
+// hold delays a Read, and reports whether the connection is still open. Close ends the delay, because it unblocks a
+// Read on any net.Conn.
+func (c linkConn) hold(d time.Duration) bool {
+	if d == 0 {
+		return true
+	}
+	select {
+	case <-time.After(d):
+		return true
+	case <-c.closed:
+		return false
+	}
 }
 
 func (c linkConn) Write(p []byte) (int, error) {
@@ -87,10 +110,12 @@ const (
 
 func (c linkConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
-	time.Sleep(time.Duration(c.link.Delay.Load()))
+	if !c.hold(time.Duration(c.link.Delay.Load())) {
+		return 0, net.ErrClosed
+	}
 	losesData := c.link.Lossy && n > 0 && OneIn(lossOdds)
 	if losesData {
-		time.Sleep(rand.N(longestHold))
+		c.hold(rand.N(longestHold))
 		c.Close()
 		return 0, net.ErrClosed
 	}
