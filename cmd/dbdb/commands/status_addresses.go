@@ -42,10 +42,10 @@ func (inv *invocation) checkAddresses(ctx context.Context) (await func() []addre
 func (inv *invocation) checkAddress(ctx context.Context, addr string) addressState {
 	ctx, cancel := context.WithTimeout(ctx, secondOpinionTimeout)
 	defer cancel()
-	request := client.Request{Path: "/readyz", Header: http.Header{"Dbdb-Cluster": {"*"}}}
+	request := client.Request{Path: "/readyz", Header: http.Header{api.ClusterHeader: {api.AnyCluster}}}
 	resp, _ := inv.db.Send(ctx, addr, request) // A failure yields an empty response.
 	_, why, _ := strings.Cut(string(resp.Body), "[-]"+api.HaltedCheck+" failed: ")
-	return addressState{addr: addr, cluster: resp.Header.Get("Dbdb-Cluster"), halted: strings.TrimSpace(why)}
+	return addressState{addr: addr, cluster: resp.Header.Get(api.ClusterHeader), halted: strings.TrimSpace(why)}
 }
 
 // addOutsiders begins the summary with the addresses that have halted or belong to another cluster, if there are any.
