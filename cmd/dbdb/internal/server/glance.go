@@ -16,7 +16,7 @@ import (
 
 // This file asks an address for its cluster, without a token. An address in the flags or in the configuration may have
 // passed to any other program. So a member sends its token only to an address that has named the member's cluster.
-// A node that has yet to join a cluster sends it only to an address that has responded like a dbdb node.
+// A node that is joining or forming a cluster sends it only to an address that has responded like a dbdb node.
 
 // sighting is what a node tells anybody about itself.
 type sighting struct {
