@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"dbdb/cmd/playground/filming"
 	"dbdb/raft"
 	"dbdb/tests/sim"
 	"dbdb/tests/sim/play"
@@ -229,7 +230,7 @@ type history struct {
 }
 
 // moments replays a step's events, and returns the facts at each rule.
-func (h *history) moments(before, step play.Step) (all []moment) {
+func (h *history) moments(before, step filming.Step) (all []moment) {
 	servers := map[int]*moment{}
 	logs := map[int][]int{}
 	for k, after := range step.Servers {
@@ -350,7 +351,7 @@ var alwaysTold = []raft.Rule{raft.RuleVoteGranted, raft.RuleWonElection, raft.Ru
 
 // falsehoods returns the sentences and the drawn decisions that their step does not bear out, and the decisions that
 // no true sentence tells.
-func falsehoods(film play.Film, sentences [][]string) (problems []string) {
+func falsehoods(film filming.Film, sentences [][]string) (problems []string) {
 	var h history
 	for k, step := range film.Steps {
 		if strings.HasPrefix(step.Command, "cluster") {
@@ -389,7 +390,7 @@ func falsehoods(film play.Film, sentences [][]string) (problems []string) {
 var awaitsQuorum = regexp.MustCompile(`on (\d+) of \d+ servers, .* takes a quorum of (\d+)|(\d+) of the (\d+) votes that it needs`)
 
 // contradictsState judges the sentences that say what a server is waiting for.
-func contradictsState(sentence string, step play.Step, moments []moment) bool {
+func contradictsState(sentence string, step filming.Step, moments []moment) bool {
 	if match := awaitsQuorum.FindStringSubmatch(sentence); match != nil {
 		n := numbers(match[1:]) // One of the two pairs is 0, 0.
 		return n[0]+n[2] >= n[1]+n[3]

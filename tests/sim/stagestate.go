@@ -40,6 +40,18 @@ type ServerState struct {
 	IsReconfiguring bool `json:"-"`                      // whether a change of the members is queued, or not known to be committed
 }
 
+// IsUp reports whether the server is running.
+func (n ServerState) IsUp() bool { return n.Role != "down" && n.Role != "wiped" }
+
+// IsLeader reports whether the server acts as a leader, in any term.
+func (n ServerState) IsLeader() bool { return n.Role == raft.Leader.String() }
+
+// IsCandidate reports whether the server is a candidate. A pre-candidate is none.
+func (n ServerState) IsCandidate() bool { return n.Role == raft.Candidate.String() }
+
+// HasVoter reports whether the named server is a voter in the configuration of n.
+func (n ServerState) HasVoter(name string) bool { return slices.Contains(n.Voters, raft.NodeID(name)) }
+
 // TimerState describes an election timer, in ticks.
 type TimerState struct {
 	Left    int  `json:"left"`

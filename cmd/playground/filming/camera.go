@@ -1,4 +1,4 @@
-package play
+package filming
 
 import (
 	"slices"
@@ -6,9 +6,10 @@ import (
 	"strings"
 
 	"dbdb/tests/sim"
+	"dbdb/tests/sim/play"
 )
 
-// This file runs a script for the web UI in cmd/playground, and records the run as a Film (film.go).
+// This file runs a script for the web UI, and records the run as a Film (film.go).
 
 // Camera runs scripts and records their films. The zero value is ready to use.
 //
@@ -19,20 +20,20 @@ import (
 // While time passes and no server decides anything, the web UI does not append a command for each tick. It prolongs
 // the last command instead, as from "run 7" to "run 8". Such a script also extends the previous script.
 type Camera struct {
-	PromisesOnly bool // see Player.PromisesOnly
+	PromisesOnly bool // see play.Player.PromisesOnly
 
 	// Only PlayOn sets these two fields.
 	judgesClients bool // whether the steps mark the clients that got a wrong result
 	uncheckedFrom int  // the index of the first step that runs without checks, or 0 if all steps are checked
 
-	player  Player
-	witness witness
+	player  play.Player
+	witness play.Witness
 	steps   []Step   // the steps that the player has executed, without their narration
 	writes  []string // the distinct writes so far, such as x=1, whose count gives the next write its value
 
 	filmBytes int // the size of steps as JSON
 
-	events []Event // the events of the command that is running
+	events []play.Event // the events of the command that is running
 }
 
 // Request is the web UI's request for a film.
@@ -52,7 +53,7 @@ func (c *Camera) Serve(r Request) *Film {
 	if r.PlaysOn {
 		return c.PlayOn(r.Script)
 	}
-	scenes, endComments := parseScenes(r.Script)
+	scenes, endComments := play.ParseScenes(r.Script)
 	if !c.isExtendedBy(scenes) {
 		c.reset()
 	}
@@ -65,8 +66,8 @@ func (c *Camera) Serve(r Request) *Film {
 	f := &Film{Steps: []Step{}}
 	for k, step := range c.steps {
 		scene := scenes[k]
-		step.Narration = narrate(scene.comments)
-		step.Quiet = scene.quiet && len(scene.comments) == 0 // A step with a text of its own is more than setup.
+		step.Narration = narrate(scene.Comments)
+		step.Quiet = scene.IsQuiet && len(scene.Comments) == 0 // A step with a text of its own is more than setup.
 		if step.Quiet {
 			step.Waves = nil
 		}
@@ -75,9 +76,10 @@ func (c *Camera) Serve(r Request) *Film {
 	if len(f.Steps) == len(scenes) {
 		f.ClosingNote = narrate(endComments).Note
 	}
-	if c.player.failed() {
+	if c.hasFailed() {
 		failure := c.player.Stage.Failure()
-		f.Failure = &Verdict{Check: failure.Check, Detail: firstLine(failure.Detail)}
+		detail, _, _ := strings.Cut(failure.Detail, "\n")
+		f.Failure = &Verdict{Check: failure.Check, Detail: detail}
 	}
 	first := min(max(r.First, 0), len(f.Steps))
 	f.Steps = f.Steps[first:]
@@ -85,7 +87,11 @@ func (c *Camera) Serve(r Request) *Film {
 }
 
 // Close releases the goroutines of the current cluster.
-func (c *Camera) Close() { c.player.end(WithoutRecovery) }
+func (c *Camera) Close() {
+	if c.player.Stage != nil {
+		c.player.Stage.Abandon()
+	}
+}
 
 // reset discards the cluster and the steps of the previous script.
 func (c *Camera) reset() {
@@ -93,18 +99,18 @@ func (c *Camera) reset() {
 	c.steps = nil
 	c.filmBytes = 0
 	c.writes = nil
-	c.player = Player{Watch: c.watch, PromisesOnly: c.PromisesOnly}
+	c.player = play.Player{Watch: c.watch, PromisesOnly: c.PromisesOnly}
 }
 
 // isExtendedBy reports whether scenes begins with all the commands that have already run.
-func (c *Camera) isExtendedBy(scenes []scene) bool {
+func (c *Camera) isExtendedBy(scenes []play.Scene) bool {
 	if len(c.steps) == 0 || len(scenes) < len(c.steps) {
 		return false
 	}
 	for k, step := range c.steps {
 		isLast := k == len(c.steps)-1
-		isProlonged := isLast && step.Idle && ticksOf(scenes[k].command) > ticksOf(step.Command)
-		if step.Command != scenes[k].command && !isProlonged {
+		isProlonged := isLast && step.Idle && ticksOf(scenes[k].Command) > ticksOf(step.Command)
+		if step.Command != scenes[k].Command && !isProlonged {
 			return false
 		}
 	}
@@ -113,7 +119,7 @@ func (c *Camera) isExtendedBy(scenes []scene) bool {
 
 // catchUp executes the part of a script that has not run yet, and records it in c.steps. It fails if the script
 // exceeds a limit.
-func (c *Camera) catchUp(scenes []scene) error {
+func (c *Camera) catchUp(scenes []play.Scene) error {
 	if err := checkTicks(scenes); err != nil {
 		return err
 	}
@@ -121,7 +127,7 @@ func (c *Camera) catchUp(scenes []scene) error {
 		hasStarted := k > 0 // Before the first command, there is no cluster yet.
 		ticksDone := 0
 		switch {
-		case k < len(c.steps) && c.steps[k].Command == scene.command:
+		case k < len(c.steps) && c.steps[k].Command == scene.Command:
 			continue
 		case k < len(c.steps): // Only a prolonged "run" command can differ from its recorded step.
 			ticksDone = ticksOf(c.steps[k].Command)
@@ -130,7 +136,7 @@ func (c *Camera) catchUp(scenes []scene) error {
 		case hasStarted && k == c.uncheckedFrom:
 			c.player.Stage.StopChecks()
 		}
-		step, err := c.play(scene.command, ticksDone)
+		step, err := c.execute(scene.Command, ticksDone)
 		if err != nil {
 			return err
 		}
@@ -143,12 +149,15 @@ func (c *Camera) catchUp(scenes []scene) error {
 
 // isOver reports whether the script must stop, because its first command created no cluster or a
 // check has failed.
-func (c *Camera) isOver() bool { return c.player.Stage == nil || c.player.failed() }
+func (c *Camera) isOver() bool { return c.player.Stage == nil || c.hasFailed() }
 
-// play executes a command and returns its Step. If the command is a prolonged "run", ticksDone of its
+// hasFailed reports whether a check has failed.
+func (c *Camera) hasFailed() bool { return c.player.Stage != nil && c.player.Stage.Failure() != nil }
+
+// execute runs a command and returns its Step. If the command is a prolonged "run", ticksDone of its
 // ticks have already passed.
-func (c *Camera) play(command string, ticksDone int) (Step, error) {
-	c.events = []Event{}
+func (c *Camera) execute(command string, ticksDone int) (Step, error) {
+	c.events = []play.Event{}
 	output := ""
 	var waves []Step
 	isRun := ticksOf(command) > 0 && c.player.Stage != nil
@@ -173,9 +182,7 @@ func (c *Camera) play(command string, ticksDone int) (Step, error) {
 	step := c.stepNow(command, c.events)
 	step.Waves = waves
 	step.Idle = isRun && len(c.events) == 0
-	if HadNoEffect(output) {
-		step.Error = strings.TrimSpace(strings.TrimPrefix(output, errorPrefix))
-	}
+	step.Error = play.WhyNoEffect(output)
 	if !c.isOver() {
 		nextValue := len(c.writes) + 1
 		hasCuts := len(step.Cuts) > 0
@@ -185,7 +192,7 @@ func (c *Camera) play(command string, ticksDone int) (Step, error) {
 }
 
 // stepNow returns a Step with the given events, and with the present state of the cluster.
-func (c *Camera) stepNow(command string, events []Event) Step {
+func (c *Camera) stepNow(command string, events []play.Event) Step {
 	step := newStep(command, events)
 	if c.player.Stage == nil {
 		return step
@@ -194,7 +201,7 @@ func (c *Camera) stepNow(command string, events []Event) Step {
 	if c.judgesClients {
 		step.Clients = c.player.Stage.JudgedClients()
 	}
-	step.Why = c.witness.whyWaiting(step.Servers, events)
+	step.Why = c.witness.WhyWaiting(step.Servers, events)
 	return step
 }
 
@@ -224,11 +231,16 @@ func (c *Camera) noteWrite(command string) {
 	}
 }
 
+func commandName(command string) string {
+	name, _, _ := strings.Cut(command, " ")
+	return name
+}
+
 // ticksOf returns 7 for the command "run 7", and 0 for anything but a valid run command.
 func ticksOf(command string) int {
 	digits, isRun := strings.CutPrefix(command, "run ")
 	ticks, err := strconv.Atoi(digits)
-	if !isRun || err != nil || ticks < 0 || ticks > maxNumber {
+	if !isRun || err != nil || ticks < 0 || ticks > play.MaxNumber {
 		return 0
 	}
 	return ticks
@@ -237,7 +249,7 @@ func ticksOf(command string) int {
 // passTicks lets time pass. It forgets the events of each tick in which only messages moved, so that the
 // heartbeats of an idle cluster do not pile up in the film.
 func (c *Camera) passTicks(ticks int) {
-	isDecision := func(e Event) bool { return e.ID == 0 } // Only the events of messages have an ID.
+	isDecision := func(e play.Event) bool { return e.ID == 0 } // Only the events of messages have an ID.
 	for range ticks {
 		if c.checkInFlight() != nil {
 			return // The caller reports the error.
@@ -252,5 +264,5 @@ func (c *Camera) passTicks(ticks int) {
 
 // watch records an event.
 func (c *Camera) watch(e sim.StageEvent) {
-	c.events = append(c.events, c.witness.observe(c.player.Stage, e))
+	c.events = append(c.events, c.witness.Observe(c.player.Stage, e))
 }

@@ -1,9 +1,12 @@
-package play
+package filming
 
-import "dbdb/tests/sim"
+import (
+	"dbdb/tests/sim"
+	"dbdb/tests/sim/play"
+)
 
-// This file defines Film, the record of a script's run that the web UI in cmd/playground receives
-// as JSON. A Camera (camera.go) records films. The JSON tags are the names that the web UI uses.
+// This file defines Film, the record of a script's run that the web UI receives as JSON. A Camera
+// (camera.go) records films. The JSON tags are the names that the web UI uses.
 
 // Film is the record of a script's run, with one Step for each command that was executed.
 type Film struct {
@@ -16,7 +19,7 @@ type Film struct {
 
 // Verdict describes a failed check.
 type Verdict struct {
-	Check  string `json:"promise"` // the name of the check
+	Check  string `json:"promise"` // the name of the check, whether it tests a promise or a rule
 	Detail string `json:"detail"`
 	// Step is the index of the step that failed the check. Only Camera.PlayOn sets it, because any other film
 	// ends with the failing step.
@@ -31,44 +34,19 @@ type Step struct {
 	Error     string            `json:"answer,omitempty"` // why the command had no effect, or ""
 	Clock     int               `json:"clock"`            // the ticks that "run" commands have let pass so far
 	Idle      bool              `json:"idle,omitempty"`   // whether time passed without a decision by any server
-	Events    []Event           `json:"events"`
+	Events    []play.Event      `json:"events"`
 	Servers   []sim.ServerState `json:"servers"`
 	Clients   []sim.ClientState `json:"clients"`
 	Headline  []string          `json:"headline"` // whether the cluster can commit, and why (see headline.go)
 	InFlight  []Message         `json:"way"`
 	Cuts      [][2]int          `json:"cuts"`          // the blocked links, each as sender and receiver
-	Why       []Account         `json:"why,omitempty"` // what the servers are waiting for afterwards (see waiting.go)
+	Why       []play.Account    `json:"why,omitempty"` // what the servers are waiting for afterwards
 	Moves     []Move            `json:"moves"`         // the commands that the user can choose next
 	// Waves holds the moments within a "settle" command. A wave delivers the messages that were in flight when it
 	// began. The last wave is left out, because it ends in the state of the Step itself. So are all after the eighth.
 	Waves []Step `json:"waves,omitempty"`
 
 	bytes int // the size of the step as JSON
-}
-
-// Event is one thing that happened during a step. It is the JSON form of a sim.StageEvent.
-type Event struct {
-	Kind string `json:"k"`            // a sim.StageEventKind, such as "sent" or "crashed"
-	At   int    `json:"at,omitempty"` // the number of the server at which the event happened
-
-	// These fields are set if the event concerns a message.
-	Peer      int    `json:"to,omitempty"`    // the number of the server at the other end of the message
-	ID        int    `json:"id,omitempty"`    // the ID of the message
-	RequestID int    `json:"about,omitempty"` // the ID of the request, if the message is a reply
-	Label     string `json:"label,omitempty"` // the type of the message, such as "RequestVote"
-
-	Text string `json:"text"` // the event in words
-
-	// These fields are set if the server has followed one of Raft's rules. A message also sets Term.
-	Rule   string `json:"rule,omitempty"`  // the raft.Rule
-	State  string `json:"state,omitempty"` // the server's role
-	Term   int    `json:"term,omitempty"`  // the term of the server, or of the message
-	Index  int    `json:"index,omitempty"` // the log index that the rule concerns, if any
-	Source string `json:"src,omitempty"`   // the file and line that reported the rule
-
-	Response *sim.Response `json:"response,omitempty"` // the result that a client or the operator got, if any
-	Decision *Decision     `json:"decision,omitempty"` // the comparisons behind the rule (see decisions.go)
-	Account  Account       `json:"account,omitzero"`   // what the server did and why, in words (see accounts.go)
 }
 
 // Message is a message in flight.
@@ -95,7 +73,7 @@ const (
 
 // newStep returns a Step in which Servers, InFlight, Cuts and Moves are empty rather than nil, so that JSON
 // encodes them as [] rather than null.
-func newStep(command string, events []Event) Step {
+func newStep(command string, events []play.Event) Step {
 	return Step{
 		Command:  command,
 		Events:   events,
@@ -142,27 +120,4 @@ func messageOf(s *sim.Stage, m *sim.Message) Message {
 			travelAfterNextTick: (age + 1) / sim.TravelTicks,
 		},
 	}
-}
-
-// eventOf returns the JSON form of an event. The witness (witness.go) adds the Decision and the Account.
-func eventOf(e sim.StageEvent) Event {
-	event := Event{
-		Kind:      string(e.Kind),
-		At:        e.At.Number,
-		Peer:      e.Peer.Number,
-		ID:        e.Message,
-		RequestID: e.Request,
-		Label:     e.Label,
-		Text:      e.Text,
-		Term:      int(e.Term),
-		Response:  e.Response,
-	}
-	if e.Kind == sim.Transition { // The server has followed one of Raft's rules, which e.Event describes.
-		event.Rule = string(e.Event.Rule)
-		event.State = e.Event.State.String()
-		event.Term = int(e.Event.Term)
-		event.Index = int(e.Event.Index)
-		event.Source = e.Source
-	}
-	return event
 }

@@ -1,6 +1,7 @@
-package play
+package filming
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -145,4 +146,22 @@ func TestIdleStepIsProlongedWithoutAReplay(t *testing.T) {
 	assert.Equal(t, filmOf(elected + "run 50").Steps[2:], prolonged.Steps)
 	assert.True(t, prolonged.Steps[0].Idle)
 	assert.Empty(t, prolonged.Steps[0].Events, "heartbeats do not pile up")
+}
+
+func TestFilmSaysWhyACommandHadNoEffect(t *testing.T) {
+	answers := map[string]string{
+		"timeout n1":                    "a script begins with the command cluster",
+		"cluster 3; fly":                `no command "fly"; the commands are add, `,
+		"cluster 3; deliver Heartbeat":  "there is no such message",
+		"cluster 3; timeout n1 n2; set": "a word is missing; usage: set n1 KEY=VALUE",
+	}
+	for script, want := range answers {
+		steps := filmOf(script).Steps
+		require.Len(t, steps, len(strings.Split(script, "; ")), "each command has a step")
+		assert.Contains(t, last(steps).Error, want)
+	}
+}
+
+func TestEmptyScriptHasNoSteps(t *testing.T) {
+	assert.Empty(t, filmOf("").Steps)
 }

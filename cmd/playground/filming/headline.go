@@ -1,4 +1,4 @@
-package play
+package filming
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"dbdb/tests/sim"
+	"dbdb/tests/sim/play"
 )
 
 // This file writes the headline, a short text in which the web UI sums up a running cluster: whether it can
@@ -24,17 +25,17 @@ type cluster struct {
 func headline(servers []sim.ServerState, cuts [][2]int) []string {
 	c := cluster{cuts: cuts}
 	for _, n := range servers {
-		if n.Role != roleDown && n.Role != roleWiped {
+		if n.IsUp() {
 			c.up = append(c.up, n)
 		}
-		if isLeader(n) {
+		if n.IsLeader() {
 			c.leaders = append(c.leaders, n)
 		}
 	}
 	slices.SortFunc(c.leaders, func(a, b sim.ServerState) int { return cmp.Compare(b.Term, a.Term) })
 
 	lines := []string{c.summary()}
-	waitsLong := func(n sim.ServerState) bool { return n.Timer.IsLong && isCandidate(n) }
+	waitsLong := func(n sim.ServerState) bool { return n.Timer.IsLong && n.IsCandidate() }
 	k := slices.IndexFunc(c.up, waitsLong)
 	if k >= 0 {
 		lines = append(lines, explainLongTimeout(c.up[k]))
@@ -80,7 +81,7 @@ func (c cluster) describeNoMajority(member sim.ServerState) string {
 	} else {
 		text += "No write can commit."
 	}
-	if slices.ContainsFunc(c.up, isCandidate) {
+	if slices.ContainsFunc(c.up, sim.ServerState.IsCandidate) {
 		text += " Each failed election only raises the term."
 	}
 	return text
@@ -103,7 +104,10 @@ func (c cluster) describeTwoLeaders(current, stale sim.ServerState) string {
 	const format = "Two leaders, but of different terms, which is safe: " +
 		"only %s, of term %d, reaches a majority and can commit. " +
 		"%s, of term %d, reaches only %d of %d servers%s, so its clients wait."
-	itself := choose(stale.Voter, ", itself included", "")
+	itself := ""
+	if stale.Voter {
+		itself = ", itself included"
+	}
 	return fmt.Sprintf(format, current.Name, current.Term,
 		stale.Name, stale.Term, c.countReachable(stale), len(stale.Voters), itself)
 }
@@ -159,13 +163,13 @@ func (c cluster) describeMinorityLeader(leader sim.ServerState) string {
 
 // announceElection says that the timers of the named servers will run out.
 func announceElection(names []string) string {
-	return fmt.Sprintf("No heartbeat refills the timer at %s, so a server will ask for votes.", Listed(names))
+	return fmt.Sprintf("No heartbeat refills the timer at %s, so a server will ask for votes.", play.Listed(names))
 }
 
 // runningVoters returns the running servers that match, and that are voters in the configuration of observer.
 func (c cluster) runningVoters(observer sim.ServerState, matches func(sim.ServerState) bool) []sim.ServerState {
 	return slices.DeleteFunc(slices.Clone(c.up), func(n sim.ServerState) bool {
-		return !hasVoter(observer, n.Name) || !matches(n)
+		return !observer.HasVoter(n.Name) || !matches(n)
 	})
 }
 
@@ -183,7 +187,7 @@ func (c cluster) namesWithoutLeader() (names []string) {
 		isHeard := func(leader sim.ServerState) bool {
 			return leader.Term >= n.Term && c.heartbeatsReach(leader, n)
 		}
-		if n.MayCampaign && !isLeader(n) && !slices.ContainsFunc(c.leaders, isHeard) {
+		if n.MayCampaign && !n.IsLeader() && !slices.ContainsFunc(c.leaders, isHeard) {
 			names = append(names, n.Name)
 		}
 	}
@@ -192,7 +196,7 @@ func (c cluster) namesWithoutLeader() (names []string) {
 
 // heartbeatsReach reports whether one server's heartbeats arrive at another. A removed server gets none.
 func (c cluster) heartbeatsReach(from, to sim.ServerState) bool {
-	return isLeader(from) && hasVoter(from, to.Name) && c.canSend(from, to)
+	return from.IsLeader() && from.HasVoter(to.Name) && c.canSend(from, to)
 }
 
 func (c cluster) reachesMajority(n sim.ServerState) bool { return c.countReachable(n) >= n.Quorum }

@@ -1,4 +1,4 @@
-package play
+package filming
 
 import (
 	"strings"
@@ -70,7 +70,7 @@ func TestHeadlineKnowsThatARemovedLeaderGetsNoHeartbeats(t *testing.T) {
 // Only faulty Raft code can elect two leaders in a term, so this test makes up the state.
 func TestHeadlineDoesNotCallTwoLeadersOfOneTermSafe(t *testing.T) {
 	servers := lastStep("cluster 3; timeout n1; settle").Servers
-	servers[1].Role = roleLeader
+	servers[1].Role = "leader"
 	want := []string{"n1 and n2 both lead term 2, although a term may have only one leader."}
 	assert.Equal(t, want, headline(servers, nil))
 }

@@ -1,10 +1,12 @@
-package play
+package filming
 
 import (
 	"encoding/json"
 	"fmt"
 	"strconv"
 	"strings"
+
+	"dbdb/tests/sim/play"
 )
 
 // This file limits what a Camera records. Each step holds all logs, clients and messages, so a film grows with the
@@ -17,16 +19,16 @@ const (
 )
 
 // checkTicks fails if a script lets too much time pass. One such command could exhaust the memory by itself.
-func checkTicks(scenes []scene) error {
+func checkTicks(scenes []play.Scene) error {
 	total := 0
 	for _, scene := range scenes {
-		name := commandName(scene.command)
+		name := commandName(scene.Command)
 		if name != "run" && name != "tick" {
 			continue
 		}
-		words := strings.Fields(scene.command)
+		words := strings.Fields(scene.Command)
 		ticks, _ := strconv.Atoi(words[len(words)-1])
-		if ticks > 0 && ticks <= maxNumber { // The command itself rejects any other word.
+		if ticks > 0 && ticks <= play.MaxNumber { // The command itself rejects any other word.
 			total += ticks
 		}
 	}

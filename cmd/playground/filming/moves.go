@@ -1,4 +1,4 @@
-package play
+package filming
 
 import (
 	"fmt"
@@ -144,3 +144,6 @@ func (m *serverMoves) reachable() (names []string) {
 	}
 	return names
 }
+
+// serverName returns the name by which a script refers to a server, such as n2.
+func serverName(number int) string { return fmt.Sprintf("n%d", number) }

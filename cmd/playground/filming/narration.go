@@ -1,9 +1,14 @@
-package play
+package filming
 
-import "strings"
+import (
+	"fmt"
+	"strings"
 
-// This file parses the comments above a script's command as narration, which the web UI in
-// cmd/playground shows beside the command's step.
+	"dbdb/tests/sim/play"
+)
+
+// This file parses the comments above a script's command as narration, which the web UI shows beside
+// the command's step.
 
 // Narration is the content of the comments above a command. A comment may begin with a prefix:
 //
@@ -98,4 +103,23 @@ func (q *Question) explainAnswers(explanation string) {
 			q.Answers[k].Reply = explanation
 		}
 	}
+}
+
+// Narrated reduces a file of tests/scripts to its comments and commands, one per line. The web UI
+// loads scripts in this form.
+func Narrated(text string) string {
+	var b strings.Builder
+	scenes, endComments := play.ParseScenes(text)
+	scenes = append(scenes, play.Scene{Comments: endComments}) // This last scene has no command.
+	for _, scene := range scenes {
+		for _, comment := range scene.Comments {
+			fmt.Fprintf(&b, "# %s\n", comment)
+		}
+		if scene.IsQuiet {
+			fmt.Fprintln(&b, scene.Command, "quietly")
+		} else if scene.Command != "" {
+			fmt.Fprintln(&b, scene.Command)
+		}
+	}
+	return b.String()
 }

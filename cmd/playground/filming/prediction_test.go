@@ -1,4 +1,4 @@
-package play
+package filming
 
 import (
 	"flag"
@@ -6,11 +6,13 @@ import (
 	"math/rand/v2"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
 	"dbdb/raft"
 	"dbdb/tests/sim"
+	"dbdb/tests/sim/play"
 
 	"github.com/stretchr/testify/assert"
 )
@@ -52,14 +54,15 @@ func TestHeadlinePredictsWhatHappens(t *testing.T) {
 				continue
 			}
 			timesChecked[p.pattern]++
-			server := noServer
+			server := 0
 			if len(match) > 1 {
-				server = number(match[1])
+				server, _ = strconv.Atoi(match[1])
 			}
 			f := futureOf(script)
 			holds := p.holds(f, server)
 			assert.True(t, holds, "%q is false in: %s\n%s", match[0], headline, script.Playground())
-			assert.Nil(t, f.end(WithoutRecovery))
+			f.Stage.Abandon()
+			assert.Nil(t, f.Stage.Failure())
 		}
 	}
 	assert.Len(t, timesChecked, len(predictions), "each kind of prediction occurs")
@@ -67,11 +70,11 @@ func TestHeadlinePredictsWhatHappens(t *testing.T) {
 }
 
 // randomFaults returns a script such as a user of the playground might make, with many one-way cuts.
-func randomFaults(r *rand.Rand) Script {
+func randomFaults(r *rand.Rand) play.Script {
 	size := 3 + r.IntN(3)
 	options := oneOf(r, "", "", " pre-vote", " pre-vote check-quorum")
 	cluster := fmt.Sprintf("cluster %d random-timeouts seed=%d%s", size, r.IntN(1000), options)
-	script := Script{cluster, "timeout n1", "run 10"}
+	script := play.Script{cluster, "timeout n1", "run 10"}
 	faults := 1 + r.IntN(8)
 	for range faults {
 		script = append(script, randomFault(r, size)...)
@@ -100,25 +103,45 @@ func randomFault(r *rand.Rand, size int) (commands []string) {
 	return commands
 }
 
+func oneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
+
 // longWait is two seconds in ticks, which is longer than an election timeout, even after failed elections
 // have doubled it twice.
 const longWait = 200
 
 // future is a cluster that has played a script, with the events that have happened since.
 type future struct {
-	Player
+	play.Player
 	events []sim.StageEvent
 }
 
 // futureOf plays a script. It then drops the messages in flight, because a headline describes only the
 // servers and their links.
-func futureOf(script Script) *future {
+func futureOf(script play.Script) *future {
 	f := &future{}
 	f.Watch = func(e sim.StageEvent) { f.events = append(f.events, e) }
-	f.play(script)
-	f.play(Script{"drop", "expire"})
+	f.do(script...)
+	f.do("drop", "expire")
 	f.events = nil
 	return f
+}
+
+// do executes commands until a check fails.
+func (f *future) do(commands ...string) {
+	for _, command := range commands {
+		if f.Stage == nil || f.Stage.Failure() == nil {
+			f.Do(command)
+		}
+	}
+}
+
+func (f *future) countLeaders() (count int) {
+	for n := range f.Stage.Servers() {
+		if f.Stage.Server(n + 1).Leads {
+			count++
+		}
+	}
+	return count
 }
 
 // firstRule waits, and returns the first of the given rules that any server has followed, or "".
@@ -147,13 +170,13 @@ func (f *future) syncDisks() {
 	for n := range f.Stage.Servers() {
 		f.Stage.Fast(n + 1)
 	}
-	f.play(Script{"drop"})
+	f.do("drop")
 }
 
 // commitsWithin reports whether a leader commits a new write in its present term.
 func (f *future) commitsWithin(leader, ticks int) bool {
 	before := f.Stage.State(leader)
-	f.play(Script{fmt.Sprintf("set n%d y=1", leader), fmt.Sprintf("heartbeat n%d", leader), "settle"})
+	f.do(fmt.Sprintf("set n%d y=1", leader), fmt.Sprintf("heartbeat n%d", leader), "settle")
 	f.Stage.Run(ticks)
 	return slices.ContainsFunc(f.events, func(e sim.StageEvent) bool {
 		isNewEntry := int(e.Event.Index) > len(before.Log)
@@ -182,10 +205,10 @@ func (f *future) sendHeartbeats() {
 
 // staysCalm reports whether, after the next heartbeat, no timer runs out before a leader steps down.
 func (f *future) staysCalm(int) bool {
-	before := len(leaders(f.Stage))
+	before := f.countLeaders()
 	f.syncDisks()
 	f.sendHeartbeats()
-	if before > 1 && len(leaders(f.Stage)) < before {
+	if before > 1 && f.countLeaders() < before {
 		return true // One of several leaders has stepped down, which ends the prediction.
 	}
 	rule := f.firstRule(raft.RuleTimeout, raft.RuleElectionFailed, raft.RuleQuorumLost)

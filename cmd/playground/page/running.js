@@ -43,7 +43,7 @@ function commentary({ film: { steps }, at }) {
   return el('ol', { id: 'commentary' }, lines)
 }
 
-// runningNarration returns the paragraphs of the narration pane. The headline comes from tests/sim/play/headline.go.
+// runningNarration returns the paragraphs of the narration pane. The headline comes from cmd/playground/filming/headline.go.
 export function runningNarration() {
   const { headline: [headline, aside], way: inFlight } = play.film.steps[play.at]
   const again = el('a', { href: play.isOwn ? '#own/run' : '#run' }, 'start afresh')

@@ -3,8 +3,8 @@ package typedlogs
 import (
 	"fmt"
 
+	"dbdb/cmd/playground/filming"
 	"dbdb/raft"
-	"dbdb/tests/sim/play"
 )
 
 // This file is the package's interface. It collects all claims about the typed logs in one Answer. Many claims link to
@@ -67,8 +67,8 @@ func (a *Answer) addElection(c cluster, candidate int) *election {
 }
 
 // Serve responds to a request of the playground's page, which holds either typed logs or a script. The result is an
-// Answer for logs, and a *play.Film for a script. The caller encodes it as JSON.
-func Serve(camera *play.Camera, r play.Request) any {
+// Answer for logs, and a *filming.Film for a script. The caller encodes it as JSON.
+func Serve(camera *filming.Camera, r filming.Request) any {
 	if r.IsLogs {
 		return Ask(r.Script)
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"dbdb/tests/sim/play"
+	"dbdb/cmd/playground/filming"
 )
 
 // This file plays one candidate's election on the real Raft code. It writes a script of package play line by line, and
@@ -22,12 +22,12 @@ type election struct {
 
 	filmName string // the name by which a claim links to this run
 	script   string
-	camera   play.Camera
+	camera   filming.Camera
 
 	// These fields hold what the script has done so far.
-	steps       []play.Step   // the state after each command of the script
-	failedCheck *play.Verdict // nil, unless a bug in the Raft code has made a safety check fail
-	decidedAt   int           // the step at which the election is over, and no repair has begun
+	steps       []filming.Step   // the state after each command of the script
+	failedCheck *filming.Verdict // nil, unless a bug in the Raft code has made a safety check fail
+	decidedAt   int              // the step at which the election is over, and no repair has begun
 }
 
 // restartTime says whether the crashed servers restart before the election, and so can vote, or after it.
@@ -123,7 +123,7 @@ func (e *election) play(format string, args ...any) {
 
 // deliver delivers the messages of one type that are in flight, and reports whether it has delivered any.
 func (e *election) deliver(messageType string) bool {
-	hasType := func(m play.Message) bool { return m.Label == messageType }
+	hasType := func(m filming.Message) bool { return m.Label == messageType }
 	inFlight := e.steps[len(e.steps)-1].InFlight
 	if !slices.ContainsFunc(inFlight, hasType) {
 		return false

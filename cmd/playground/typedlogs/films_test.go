@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"dbdb/cmd/playground/filming"
 	"dbdb/raft"
-	"dbdb/tests/sim/play"
 )
 
 // This file checks that each claim is true of the film that it links to. A film is the recorded run of a script on the
@@ -56,7 +56,7 @@ func randomText(r *rand.Rand, logs []string) string {
 func checkFilms(t *testing.T, text string) {
 	a := Ask(text)
 	require.Empty(t, a.Mistake, text)
-	f := filmCheck{t: t, text: text, answer: a, films: map[string][]play.Step{}}
+	f := filmCheck{t: t, text: text, answer: a, films: map[string][]filming.Step{}}
 	for film, script := range a.Scripts {
 		f.films[film] = f.playScript(script)
 	}
@@ -72,12 +72,12 @@ type filmCheck struct {
 	t      *testing.T
 	text   string
 	answer Answer
-	films  map[string][]play.Step // by name
+	films  map[string][]filming.Step // by name
 }
 
 // playScript checks that a script begins with the student's logs, and runs without a failed check or a refused command.
-func (f filmCheck) playScript(script string) []play.Step {
-	var camera play.Camera
+func (f filmCheck) playScript(script string) []filming.Step {
+	var camera filming.Camera
 	defer camera.Close()
 	film := camera.Film(script)
 	require.Nil(f.t, film.Failure, script)
@@ -92,7 +92,7 @@ func (f filmCheck) playScript(script string) []play.Step {
 	return film.Steps
 }
 
-func (f filmCheck) lastStep(claim Claim) play.Step {
+func (f filmCheck) lastStep(claim Claim) filming.Step {
 	steps := f.films[claim.Film]
 	return steps[len(steps)-1]
 }
@@ -154,7 +154,7 @@ func (f filmCheck) checkRepair(claim Claim) {
 }
 
 // logChanges returns the range of entries that a follower deletes in a film, and the index of each of its appends.
-func logChanges(steps []play.Step, follower string) (deleted string, appended []int) {
+func logChanges(steps []filming.Step, follower string) (deleted string, appended []int) {
 	var deletions []string
 	for _, step := range steps {
 		for _, event := range step.Events {
@@ -175,7 +175,7 @@ func logChanges(steps []play.Step, follower string) (deleted string, appended []
 }
 
 // countCopies returns how many servers have each entry. The keys are index@term.
-func countCopies(step play.Step) map[string]int {
+func countCopies(step filming.Step) map[string]int {
 	copies := map[string]int{}
 	for _, s := range step.Servers {
 		for k, entry := range s.Log {

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"dbdb/tests/sim"
+
 	"github.com/cockroachdb/datadriven"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -14,8 +16,30 @@ import (
 // These tests check the script language: what some commands do, and that an invalid command is rejected with a
 // helpful answer. The web UI accepts any text as a script, so no input may cause a panic.
 
+// playerAfter runs a script that has "; " between its commands. It also returns the last command's output.
+func playerAfter(t *testing.T, script string) (p *Player, output string) {
+	p = &Player{}
+	t.Cleanup(func() { p.end(WithoutRecovery) })
+	for command := range strings.SplitSeq(script, "; ") {
+		output = p.Do(command)
+	}
+	return p, output
+}
+
+func serversOf(stage *sim.Stage) (servers []sim.ServerState) {
+	for n := 1; n <= stage.Servers(); n++ {
+		servers = append(servers, stage.State(n))
+	}
+	return servers
+}
+
+func serversAfter(t *testing.T, script string) []sim.ServerState {
+	p, _ := playerAfter(t, script)
+	return serversOf(p.Stage)
+}
+
 func TestInitialTermDefaultsToTheHighestInTheLogs(t *testing.T) {
-	n1 := lastStep("cluster 3 n1=(1,2,2) n2=(1,3)").Servers[0]
+	n1 := serversAfter(t, "cluster 3 n1=(1,2,2) n2=(1,3)")[0]
 	assert.EqualValues(t, 3, n1.Term)
 	assert.Len(t, n1.Log, 3)
 }
@@ -49,34 +73,34 @@ func TestOptionStrictSelectsTheStrictChecks(t *testing.T) {
 
 func TestShortestTimerStartsTheElection(t *testing.T) {
 	const cluster = "cluster 5 random-timeouts"
-	initial := lastStep(cluster).Servers
+	initial := serversAfter(t, cluster)
 	shortest := initial[0].Timer.Left
 	for _, s := range initial {
 		shortest = min(shortest, s.Timer.Left)
 	}
 
-	steps := filmOf(fmt.Sprintf("%s; run %d; run 1", cluster, shortest-1)).Steps
+	beforeTimeout := serversAfter(t, fmt.Sprintf("%s; run %d", cluster, shortest-1))
+	atTimeout := serversAfter(t, fmt.Sprintf("%s; run %d", cluster, shortest))
 
-	beforeTimeout, atTimeout := steps[1], steps[2]
-	assert.True(t, beforeTimeout.Idle)
-	for k, s := range atTimeout.Servers {
+	for k, s := range atTimeout {
+		assert.Equal(t, roleFollower, beforeTimeout[k].Role, s.Name)
 		hadShortestTimer := initial[k].Timer.Left == shortest
-		assert.Equal(t, hadShortestTimer, isCandidate(s), s.Name)
+		assert.Equal(t, hadShortestTimer, s.IsCandidate(), s.Name)
 	}
 }
 
 func TestRunningClusterResendsLostEntries(t *testing.T) {
-	step := lastStep("cluster 3 random-timeouts; timeout n1; run 20; set n1 x=1; lose; run 30")
-	for _, s := range step.Servers {
+	servers := serversAfter(t, "cluster 3 random-timeouts; timeout n1; run 20; set n1 x=1; lose; run 30")
+	for _, s := range servers {
 		assert.Equal(t, []string{"x=1"}, s.Applied, s.Name)
 	}
 }
 
 func TestOnlyWipeStartsAReplacement(t *testing.T) {
-	afterWipe := lastStep("cluster 3; timeout n1; settle; wipe n3").Servers
+	afterWipe := serversAfter(t, "cluster 3; timeout n1; settle; wipe n3")
 	assert.Len(t, afterWipe, 4)
 
-	afterDestroy := lastStep("cluster 3; timeout n1; settle; destroy n3; start n3; cut n1 | n2 n3; reconnect").Servers
+	afterDestroy := serversAfter(t, "cluster 3; timeout n1; settle; destroy n3; start n3; cut n1 | n2 n3; reconnect")
 	assert.Len(t, afterDestroy, 3)
 	assert.Equal(t, "wiped", afterDestroy[2].Role)
 }
@@ -95,7 +119,8 @@ func TestImpossibleCommandsAreRefused(t *testing.T) {
 		"cluster 3; deliver nth=-1":      `"-1" is not a number up to 1048576`,
 	}
 	for script, want := range problems {
-		problem, _, _ := strings.Cut(lastStep(script).Error, "; usage: ")
+		_, output := playerAfter(t, script)
+		problem, _, _ := strings.Cut(WhyNoEffect(output), "; usage: ")
 		assert.Equal(t, want, problem, script)
 	}
 }
@@ -111,30 +136,20 @@ func TestMistypedCommandChangesNothingAndShowsItsUsage(t *testing.T) {
 		"cluster 1 spares=1 term=1 n2=(1)",
 	}
 	for _, line := range mistakes {
-		steps := filmOf("cluster 3; timeout n1; " + line).Steps
+		var events []sim.StageEvent
+		p := &Player{Watch: func(e sim.StageEvent) { events = append(events, e) }}
+		p.play(Script{"cluster 3", "timeout n1"})
+		before := serversOf(p.Stage)
+		events = nil
 
-		before, after := steps[1], steps[2]
-		assert.Contains(t, after.Error, "; usage: "+commandName(line), line)
-		assert.Empty(t, after.Events, line)
-		assert.Empty(t, after.Cuts, line)
-		assert.Equal(t, before.Servers, after.Servers, line)
-	}
-}
+		output := p.Do(line)
 
-func TestFilmSaysWhyACommandHadNoEffect(t *testing.T) {
-	answers := map[string]string{
-		"timeout n1":                    "a script begins with the command cluster",
-		"cluster 3; fly":                `no command "fly"; the commands are add, `,
-		"cluster 3; deliver Heartbeat":  "there is no such message",
-		"cluster 3; timeout n1 n2; set": "a word is missing; usage: set n1 KEY=VALUE",
+		assert.Contains(t, WhyNoEffect(output), "; usage: "+commandName(line), line)
+		assert.Empty(t, events, line)
+		assert.Equal(t, before, serversOf(p.Stage), line)
+		for _, l := range linksBetween([]int{1}, []int{2, 3}) {
+			assert.False(t, p.Stage.IsCut(l.from, l.to), line)
+		}
+		p.end(WithoutRecovery)
 	}
-	for script, want := range answers {
-		steps := filmOf(script).Steps
-		require.Len(t, steps, len(strings.Split(script, "; ")), "each command has a step")
-		assert.Contains(t, last(steps).Error, want)
-	}
-}
-
-func TestEmptyScriptHasNoSteps(t *testing.T) {
-	assert.Empty(t, filmOf("").Steps)
 }

@@ -43,7 +43,7 @@ const maxLastRules = 4
 
 // investigate plays a script with its recovery, and examines the transitions of the script itself.
 func (s Script) investigate() findings {
-	var w witness
+	var w Witness
 	var all []transition
 	step := -1 // The "cluster" command is step 0.
 	p := &Player{Step: func(string) { step++ }}
@@ -52,7 +52,7 @@ func (s Script) investigate() findings {
 		if !isInScript {
 			return
 		}
-		observed := w.observe(p.Stage, e)
+		observed := w.Observe(p.Stage, e)
 		if e.Kind != sim.Transition {
 			return
 		}
@@ -87,7 +87,7 @@ func (s Script) investigate() findings {
 
 // findFault judges a transition that the witness has just observed. Most rules have an Account, which has judged
 // them already.
-func (w *witness) findFault(e sim.StageEvent, observed Event) fault {
+func (w *Witness) findFault(e sim.StageEvent, observed Event) fault {
 	if observed.Account.IsFault {
 		return fault{observed.Account.Text, w.placesOf(e, observed.Decision)}
 	}
@@ -134,7 +134,7 @@ func (w *witness) findFault(e sim.StageEvent, observed Event) fault {
 
 // placesOf returns the code that may be responsible for a transition whose Account tells of a fault. That is the
 // rule's own function, and the function that evaluates the condition in question. d may be nil.
-func (w *witness) placesOf(e sim.StageEvent, d *Decision) []string {
+func (w *Witness) placesOf(e sim.StageEvent, d *Decision) []string {
 	own := string(e.Event.Rule)
 	cause := w.arrivals[e.At.Number]
 	switch {
@@ -159,7 +159,7 @@ func (w *witness) placesOf(e sim.StageEvent, d *Decision) []string {
 }
 
 // placeOfTermCheck returns the code that must reject the request behind a transition, if its term is over.
-func (w *witness) placeOfTermCheck(e sim.StageEvent) string {
+func (w *Witness) placeOfTermCheck(e sim.StageEvent) string {
 	switch w.arrivals[e.At.Number].message.Body.(type) {
 	case raft.RequestVoteArgs:
 		return string(raft.RuleVoteStaleTerm)

@@ -91,14 +91,14 @@ func (w *words) serverNumber(name string) int {
 	return n
 }
 
-// maxNumber keeps a command such as tick from running almost forever.
-const maxNumber = 1 << 20
+// MaxNumber keeps a command such as tick from running almost forever.
+const MaxNumber = 1 << 20
 
-// number parses a word as a number from 0 to maxNumber.
+// number parses a word as a number from 0 to MaxNumber.
 func number(word string) int {
 	n, err := strconv.Atoi(word)
-	if err != nil || n < 0 || n > maxNumber {
-		misuse("%q is not a number up to %d", word, maxNumber)
+	if err != nil || n < 0 || n > MaxNumber {
+		misuse("%q is not a number up to %d", word, MaxNumber)
 	}
 	return n
 }

@@ -1,7 +1,6 @@
 package play
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 )
@@ -17,16 +16,16 @@ import (
 // The word "quietly" marks commands that are only setup, which the web UI skips. It stands after one command, or on
 // a line of its own above a block of commands.
 
-// scene is a command of a script with the comments above it.
-type scene struct {
-	comments []string // each without its leading #
-	command  string
-	quiet    bool // whether the word quietly applies to the command
+// Scene is a command of a script with the comments above it.
+type Scene struct {
+	Comments []string // each without its leading #
+	Command  string
+	IsQuiet  bool // whether the word quietly applies to the command
 }
 
-// parseScenes parses a file of tests/scripts, or a plain list of commands. It skips output, and queries
+// ParseScenes parses a file of tests/scripts, or a plain list of commands. It skips output, and queries
 // such as "status". It also returns the comments that follow the last command.
-func parseScenes(text string) (scenes []scene, endComments []string) {
+func ParseScenes(text string) (scenes []Scene, endComments []string) {
 	var comments []string
 	// A line "----" starts output, and a line "quietly" starts a block of quiet commands. An empty
 	// line ends both.
@@ -44,32 +43,15 @@ func parseScenes(text string) (scenes []scene, endComments []string) {
 			inQuietBlock = true
 		case inOutput || slices.Contains(queries, commandName(line)):
 			// Neither output nor a query changes the cluster.
-		case strings.HasPrefix(line, "# "+drawingIndent): // An indented comment keeps its indentation (narration.go).
+		case strings.HasPrefix(line, "#   "): // An indented comment is a row of a drawing, and keeps its indentation.
 			comments = append(comments, strings.TrimPrefix(line, "# "))
 		case isComment:
 			comments = append(comments, strings.TrimSpace(comment))
 		default:
 			command, isQuiet := strings.CutSuffix(line, " quietly")
-			scenes = append(scenes, scene{comments: comments, command: command, quiet: inQuietBlock || isQuiet})
+			scenes = append(scenes, Scene{Comments: comments, Command: command, IsQuiet: inQuietBlock || isQuiet})
 			comments = nil
 		}
 	}
 	return scenes, comments
-}
-
-// Narrated reduces a file of tests/scripts to its comments and commands, one per line. The web UI
-// loads scripts in this form.
-func Narrated(text string) string {
-	var b strings.Builder
-	scenes, endComments := parseScenes(text)
-	scenes = append(scenes, scene{comments: endComments}) // This last scene has no command.
-	for _, scene := range scenes {
-		for _, comment := range scene.comments {
-			fmt.Fprintf(&b, "# %s\n", comment)
-		}
-		if scene.command != "" {
-			fmt.Fprintln(&b, scene.command+choose(scene.quiet, " quietly", ""))
-		}
-	}
-	return b.String()
 }

@@ -22,9 +22,9 @@ type Script []string
 // output, queries such as "status", and the word "quietly" (see scenes.go).
 func ParseScript(text string) Script {
 	var s Script
-	scenes, _ := parseScenes(text)
+	scenes, _ := ParseScenes(text)
 	for _, scene := range scenes {
-		s = append(s, scene.command)
+		s = append(s, scene.Command)
 	}
 	return s
 }
@@ -115,6 +115,14 @@ const (
 // message.
 func HadNoEffect(output string) bool {
 	return strings.HasPrefix(output, errorPrefix) || strings.Contains(output, noSuchMessage)
+}
+
+// WhyNoEffect returns the reason in the output of a command that had no effect, and otherwise "".
+func WhyNoEffect(output string) string {
+	if !HadNoEffect(output) {
+		return ""
+	}
+	return strings.TrimSpace(strings.TrimPrefix(output, errorPrefix))
 }
 
 // Command is like Do, for a line that is already split into words. It parses all words before it acts,

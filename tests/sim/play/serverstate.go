@@ -1,33 +1,21 @@
 package play
 
 import (
-	"slices"
 	"strings"
 
 	"dbdb/raft"
 	"dbdb/tests/sim"
 )
 
-// This file answers simple questions about a sim.ServerState, for the texts that the web UI shows.
+// This file answers simple questions about a sim.ServerState, for the Witness's reasons.
 
-// These are the values of sim.ServerState.Role.
+// These are the values of sim.ServerState.Role for a running server.
 const (
 	roleFollower     = "follower"
 	rolePreCandidate = "pre-candidate"
 	roleCandidate    = "candidate"
 	roleLeader       = "leader"
-	roleDown         = "down"
-	roleWiped        = "wiped"
 )
-
-func isLeader(n sim.ServerState) bool { return n.Role == roleLeader }
-
-func isCandidate(n sim.ServerState) bool { return n.Role == roleCandidate }
-
-// hasVoter reports whether the named server is a voter in the configuration of n.
-func hasVoter(n sim.ServerState, name string) bool {
-	return slices.Contains(n.Voters, raft.NodeID(name))
-}
 
 // isOnlyVoter reports whether n is a majority by itself, because its configuration has no other voter.
 func isOnlyVoter(n sim.ServerState) bool { return n.Voter && len(n.Voters) == 1 }

@@ -12,9 +12,9 @@ import (
 // This file explains to the playground's user what a server is waiting for after a command: votes, its
 // disk, or the replies that let it commit.
 
-// whyWaiting explains what each server is waiting for. It covers only servers at which one of the command's
+// WhyWaiting explains what each server is waiting for. It covers only servers at which one of the command's
 // events happened.
-func (w *witness) whyWaiting(servers []sim.ServerState, events []Event) []Account {
+func (w *Witness) WhyWaiting(servers []sim.ServerState, events []Event) []Account {
 	var all []Account
 	for _, n := range servers {
 		isInvolved := slices.ContainsFunc(events, func(e Event) bool { return e.At == n.Number })
@@ -38,7 +38,7 @@ func (w *witness) whyWaiting(servers []sim.ServerState, events []Event) []Accoun
 
 // whyNotElected explains what a candidate is waiting for: first its disk, to make its own vote durable, and then
 // the votes of other servers.
-func (w *witness) whyNotElected(n sim.ServerState) Account {
+func (w *Witness) whyNotElected(n sim.ServerState) Account {
 	ownVote, isCast := w.findVote(n.Name, n.Name, n.Term)
 	isDurable := n.Disk.Term == n.Term && n.Disk.Vote == n.Vote
 	waitsForDisk := isCast && !isDurable

@@ -41,7 +41,7 @@ func whyTurnedAway(e raft.Event, n sim.ServerState) string {
 	switch {
 	case e.Rule == raft.RulePreVoteDeferred:
 		return fmt.Sprintf("refuses %s's pre-vote: %s", e.Peer, whyDeferred(e, n))
-	case isLeader(n):
+	case n.IsLeader():
 		return fmt.Sprintf("ignored %s while it was the leader", e.Peer)
 	}
 	return fmt.Sprintf("ignores %s: it has just heard from its leader", e.Peer)
@@ -55,7 +55,7 @@ func whyTurnedAway(e raft.Event, n sim.ServerState) string {
 //   - A voter, in any role, goes before a server that is no voter and has an equal log.
 func whyDeferred(e raft.Event, n sim.ServerState) string {
 	isFollower := e.State == raft.Follower
-	isPeerVoter := hasVoter(n, string(e.Peer))
+	isPeerVoter := n.HasVoter(string(e.Peer))
 	slowDisks := fmt.Sprintf("slow disks may still be saving the votes of term %d", n.Term)
 	switch {
 	case isPeerVoter && isFollower:
