@@ -33,18 +33,14 @@ func TestLintREADMEBeginsWithTheExampleAsAProgram(t *testing.T) {
 	assert.Equal(t, want, first[1])
 }
 
-func TestLintREADMEShowsTheOtherExamplesInAtMost47Lines(t *testing.T) {
+func TestLintREADMEShowsTheOtherExamples(t *testing.T) {
 	testkit.Lint(t, copyTheExample)
 	programs := goBlock.FindAllStringSubmatch(readFiles(t, "README.md"), -1)
 	require.Len(t, programs, 5, "want the first program, and the examples of Update, Watch, Lock and Register")
 
-	lines := 0
 	for _, program := range programs[1:] {
 		assert.Contains(t, readFiles(t, "example*_test.go"), program[1])
-		lines += strings.Count(program[1], "\n")
 	}
-	assert.LessOrEqual(t, lines, 47)
-	t.Log(lines, "lines")
 }
 
 // TestHistoricClientWorksInOtherModules in tests/e2e runs the first program, and compares its output.

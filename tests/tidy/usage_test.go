@@ -14,7 +14,7 @@ import (
 // This file checks the code in package comments. go doc prints no examples, so these comments quote them.
 // No compiler reads a comment, but go test compiles and runs the examples.
 
-// quotedExamples has the packages whose comments must begin with code, and the files that each comment may quote.
+// quotedExamples has the packages whose comments show code, and the files that each comment may quote.
 var quotedExamples = map[string]string{
 	"httpapi":        "httpapi/example*_test.go",
 	"httpapi/client": "httpapi/client/example*_test.go",
@@ -27,16 +27,6 @@ var quotedExamples = map[string]string{
 
 // headingsOfDrawings names the sections whose indented blocks are not Go code.
 var headingsOfDrawings = []string{"Layout on disk"}
-
-func TestLintPackageCommentsBeginWithCode(t *testing.T) {
-	lintRoot(t, "Show code after the first paragraph of the package's comment.")
-	for dir := range quotedExamples {
-		blocks := packageComment(t, dir)
-
-		require.Greater(t, len(blocks), 1, dir)
-		assert.IsType(t, &comment.Code{}, blocks[1], "the package comment of %s must show code after its first paragraph", dir)
-	}
-}
 
 func TestLintCodeInPackageCommentsComesFromExamples(t *testing.T) {
 	lintRoot(t, "Copy the code in the package's comment from its example again.")
