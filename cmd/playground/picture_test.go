@@ -193,6 +193,17 @@ func TestLessonsDrawNoNameOfFigure2BeforeTheyExplainIt(t *testing.T) {
 	}
 }
 
+func TestOnALaptopTheFirstLessonsGiveTheirTextMoreRoomThanTheirLogs(t *testing.T) {
+	v := visit(t, serveHere(t)+"#lessons/01-a-majority-elects-a-leader")
+	v.Resize(1366, 768)
+
+	next, text := v.Find("#on"), v.Find("#telling p")
+
+	assert.GreaterOrEqual(t, text.Y-(next.Y+next.Height), 16.0, "the gap below the buttons")
+	assert.Greater(t, v.Find("#story").Height, v.Find("#now").Height)
+	assert.True(t, v.isOnScreen("#servers"))
+}
+
 func TestFreePlayHasTheLayoutOfTheLessons(t *testing.T) {
 	address := serveHere(t)
 	for _, servers := range []string{"3", "7"} {
