@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"dbdb/kvstore/api"
-	"dbdb/kvstore/cluster"
 	"dbdb/raft"
 )
 
@@ -62,7 +61,7 @@ func (s *Server) redirect(w http.ResponseWriter, r *http.Request) (sent bool, er
 		// key's slashes prevents that.
 		target.RawPath = keyPath + url.PathEscape(key)
 	}
-	return cluster.WithLeader(r.Context(), s.cluster, func(leader raft.Member, here bool) (bool, error) {
+	return s.cluster.WithLeader(r.Context(), func(leader raft.Member, here bool) (bool, error) {
 		if here {
 			return false, nil
 		}

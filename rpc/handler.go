@@ -38,34 +38,34 @@ type Handler interface {
 type service struct{ conn *serverConn }
 
 func (s service) RequestVote(a *raft.RequestVoteArgs, _ *struct{}) error {
-	s.conn.server.handler.RequestVote(*a, replyFunc(s.conn, Encode[raft.RequestVoteReply]))
+	s.conn.server.handler.RequestVote(*a, s.conn.replyFunc(Encode[raft.RequestVoteReply]))
 	return nil
 }
 
 func (s service) AppendEntries(a *raft.AppendEntriesArgs, _ *struct{}) error {
-	s.conn.server.handler.AppendEntries(*a, replyFunc(s.conn, Encode[raft.AppendEntriesReply]))
+	s.conn.server.handler.AppendEntries(*a, s.conn.replyFunc(Encode[raft.AppendEntriesReply]))
 	return nil
 }
 
 func (s service) InstallSnapshot(a *raft.InstallSnapshotArgs, _ *struct{}) error {
-	s.conn.server.handler.InstallSnapshot(*a, replyFunc(s.conn, Encode[raft.InstallSnapshotReply]))
+	s.conn.server.handler.InstallSnapshot(*a, s.conn.replyFunc(Encode[raft.InstallSnapshotReply]))
 	return nil
 }
 
 func (s service) TimeoutNow(a *raft.TimeoutNowArgs, _ *struct{}) error {
-	s.conn.server.handler.TimeoutNow(*a, replyFunc(s.conn, Encode[raft.TimeoutNowReply]))
+	s.conn.server.handler.TimeoutNow(*a, s.conn.replyFunc(Encode[raft.TimeoutNowReply]))
 	return nil
 }
 
 func (s service) ReadIndex(a *raft.ReadIndexArgs, _ *struct{}) error {
-	s.conn.server.handler.ReadIndex(*a, replyFunc(s.conn, Encode[raft.ReadIndexReply]))
+	s.conn.server.handler.ReadIndex(*a, s.conn.replyFunc(Encode[raft.ReadIndexReply]))
 	return nil
 }
 
 // ClientRequest passes a client request to Server.OnRequest. An empty request is a ping, and gets
 // an empty reply at once.
 func (s service) ClientRequest(request *[]byte, _ *struct{}) error {
-	done := replyFunc(s.conn, encodeRaw)
+	done := s.conn.replyFunc(encodeRaw)
 	onRequest := s.conn.server.OnRequest
 	switch {
 	case len(*request) == 0:
@@ -80,7 +80,7 @@ func (s service) ClientRequest(request *[]byte, _ *struct{}) error {
 
 // replyFunc returns the done callback for the request that is being dispatched. The request counts
 // toward c.handlerBytes until the callback is called.
-func replyFunc[R any](c *serverConn, encode func([]byte, R) []byte) func(R) {
+func (c *serverConn) replyFunc[R any](encode func([]byte, R) []byte) func(R) {
 	// Copy these values now, because the next request overwrites lastFrame.
 	kind := c.lastFrame.kind.reply()
 	seq := c.lastFrame.seq

@@ -36,7 +36,7 @@ func TestRequestAtAStoppedNodeWaitsOnlyIfItWillReopen(t *testing.T) {
 			time.AfterFunc(50*time.Millisecond, func() { backend.info.Store(&leading) })
 
 			begin := time.Now()
-			_, err := cluster.WithLeader(t.Context(), s, func(raft.Member, bool) (bool, error) { return true, nil })
+			_, err := s.WithLeader(t.Context(), func(raft.Member, bool) (bool, error) { return true, nil })
 			assert.Equal(t, want, err)
 			assert.Less(t, time.Since(begin), 100*time.Millisecond)
 		})

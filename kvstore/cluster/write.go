@@ -54,7 +54,7 @@ type writeSender struct {
 func (w *writeSender) send(ctx context.Context, cmd []byte) (replica.Result, error) {
 	w.ctx = ctx
 	w.cmd = cmd
-	return WithLeader(ctx, w.server, w.proposeOrForward)
+	return w.server.WithLeader(ctx, w.proposeOrForward)
 }
 
 // proposeOrForward is called by WithLeader once a leader is known.
