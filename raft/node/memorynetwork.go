@@ -49,7 +49,7 @@ const replyTimeout = time.Second
 
 // call passes request a to the handle method of the receiving node. It calls done exactly once,
 // with the reply or with an error.
-func call[A, R any](t memoryTransport, to raft.NodeID, handle func(*Node, A, func(R)), a A, done func(R, error)) {
+func (t memoryTransport) call[A, R any](to raft.NodeID, handle func(*Node, A, func(R)), a A, done func(R, error)) {
 	var none R
 	t.network.mu.Lock()
 	n := t.network.nodes[to]
@@ -71,21 +71,21 @@ func call[A, R any](t memoryTransport, to raft.NodeID, handle func(*Node, A, fun
 func (t memoryTransport) Configure(raft.Configuration) {}
 
 func (t memoryTransport) RequestVote(to raft.NodeID, a raft.RequestVoteArgs, done func(raft.RequestVoteReply, error)) {
-	call(t, to, (*Node).RequestVote, a, done)
+	t.call(to, (*Node).RequestVote, a, done)
 }
 
 func (t memoryTransport) AppendEntries(to raft.NodeID, a raft.AppendEntriesArgs, done func(raft.AppendEntriesReply, error)) {
-	call(t, to, (*Node).AppendEntries, a, done)
+	t.call(to, (*Node).AppendEntries, a, done)
 }
 
 func (t memoryTransport) ReadIndex(to raft.NodeID, a raft.ReadIndexArgs, done func(raft.ReadIndexReply, error)) {
-	call(t, to, (*Node).ReadIndex, a, done)
+	t.call(to, (*Node).ReadIndex, a, done)
 }
 
 func (t memoryTransport) InstallSnapshot(to raft.NodeID, a raft.InstallSnapshotArgs, done func(raft.InstallSnapshotReply, error)) {
-	call(t, to, (*Node).InstallSnapshot, a, done)
+	t.call(to, (*Node).InstallSnapshot, a, done)
 }
 
 func (t memoryTransport) TimeoutNow(to raft.NodeID, a raft.TimeoutNowArgs, done func(raft.TimeoutNowReply, error)) {
-	call(t, to, (*Node).TimeoutNow, a, done)
+	t.call(to, (*Node).TimeoutNow, a, done)
 }

@@ -16,12 +16,12 @@ type formingFile struct {
 // SetAwaitedPeers durably records the addresses of the nodes that a new cluster waits for. The
 // record counts only while the directory belongs to that cluster.
 func (d *Dir) SetAwaitedPeers(cluster string, peers []string) error {
-	return writeOptional(d, formingName, formingFile{cluster, peers})
+	return d.writeOptional(formingName, formingFile{cluster, peers})
 }
 
 // AwaitedPeers returns what SetAwaitedPeers recorded for the directory's current cluster, or nil.
 func (d *Dir) AwaitedPeers() ([]string, error) {
-	file, found, err := readOptional[formingFile](d, formingName)
+	file, found, err := d.readOptional[formingFile](formingName)
 	if err != nil || !found {
 		return nil, err
 	}

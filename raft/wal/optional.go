@@ -17,7 +17,7 @@ import (
 type optionalFile interface{ formingFile | Notes }
 
 // writeOptional durably replaces the file with this name.
-func writeOptional[T optionalFile](d *Dir, name string, content T) error {
+func (d *Dir) writeOptional[T optionalFile](name string, content T) error {
 	if d.err != nil {
 		return d.err
 	}
@@ -29,7 +29,7 @@ func writeOptional[T optionalFile](d *Dir, name string, content T) error {
 }
 
 // readOptional decodes the file with this name. A missing file is not an error.
-func readOptional[T optionalFile](d *Dir, name string) (content T, found bool, err error) {
+func (d *Dir) readOptional[T optionalFile](name string) (content T, found bool, err error) {
 	name = path.Join(d.path, name)
 	b, _, err := readFile(d.fsys, name, 0, math.MaxInt32, nil)
 	if errors.Is(err, fs.ErrNotExist) {
