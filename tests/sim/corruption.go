@@ -28,7 +28,7 @@ func (w *world) corrupt() {
 	}
 	// Decide first whether the unsynced writes survive. Otherwise a later power cut could remove
 	// the frames that prove that the corrupted data had been synced.
-	n.disk.Crash(drawFrom(w.rand, simdisk.LoseUnsynced, simdisk.KeepAll))
+	n.disk.Crash(w.rand.drawFrom(simdisk.LoseUnsynced, simdisk.KeepAll))
 	files := w.corruptFiles(n)
 	if len(files) > 0 {
 		w.corruptedDisks++
@@ -76,13 +76,13 @@ func (w *world) corruptFiles(n *node) []string {
 	if len(names) == 0 {
 		return nil
 	}
-	name := drawFrom(w.rand, names...)
+	name := w.rand.drawFrom(names...)
 	_, used := n.readUsed(name)
 	if used == 0 {
 		return nil // The file was still being created.
 	}
 	const bitFlip, lostWrite, misdirectedWrite = 0, 1, 2
-	switch drawFrom(w.rand, bitFlip, lostWrite, misdirectedWrite) {
+	switch w.rand.drawFrom(bitFlip, lostWrite, misdirectedWrite) {
 	case bitFlip:
 		return w.flipBit(n, name, spared)
 	case lostWrite:
@@ -136,7 +136,7 @@ func (w *world) loseSectors(n *node, name string, spared []extent) []string {
 // the time it also zeroes the original sectors, as if the write had never reached them.
 func (w *world) misdirect(n *node, name string, names []string, spared []extent) []string {
 	src, data, ok := w.drawSectors(n, name, spared)
-	target := drawFrom(w.rand, names...)
+	target := w.rand.drawFrom(names...)
 	_, used := n.readUsed(target)
 	if used == 0 || !ok {
 		return nil
@@ -161,7 +161,7 @@ func (w *world) misdirect(n *node, name string, names []string, spared []extent)
 // A backup or a mirror can do this by mixing two copies of a WAL that have diverged. Only the next
 // frame reveals the swap, because it contains the checksum of the original frame's header.
 func (w *world) mixCopies(n *node, spared []extent) []string {
-	name := drawFrom(w.rand, n.logFiles()...)
+	name := w.rand.drawFrom(n.logFiles()...)
 	data, _ := n.readUsed(name)
 	var frames []extent // The last byte of each of these frames can be changed.
 	for _, f := range framesIn(name, data) {
@@ -174,7 +174,7 @@ func (w *world) mixCopies(n *node, spared []extent) []string {
 	if len(frames) == 0 {
 		return nil
 	}
-	f := drawFrom(w.rand, frames...)
+	f := w.rand.drawFrom(frames...)
 	frame := slices.Clone(data[f.from:f.to])
 	frame[len(frame)-1] ^= 1
 	updateFrameChecksums(frame, saltOf(data))

@@ -116,7 +116,7 @@ func (w *world) sendFalseHints() {
 	w.marks.hit(markFalseHint)
 	w.traceEvent("FAULT: it is reported as down", n)
 	const half, all = 500, 1000
-	w.sendHints(n, drawFrom(w.rand, half, all))
+	w.sendHints(n, w.rand.drawFrom(half, all))
 }
 
 // pause freezes a server for a while, as a hypervisor or a garbage collector can.
@@ -138,7 +138,7 @@ func (w *world) failDisk() {
 		return
 	}
 	n.process.diskFaultArmed = true
-	op := drawFrom(w.rand,
+	op := w.rand.drawFrom(
 		simdisk.OpSync, simdisk.OpSync, // twice as likely as each of the others
 		simdisk.OpWrite,
 		simdisk.OpAllocate, // the creation of the next WAL segment
@@ -160,7 +160,7 @@ func (w *world) fillDisk() {
 		return
 	}
 	w.marks.hit(markDiskFull)
-	n.disk.Full = drawFrom(w.rand, simdisk.NoGrowth, simdisk.NoWrites)
+	n.disk.Full = w.rand.drawFrom(simdisk.NoGrowth, simdisk.NoWrites)
 	w.traceEvent("FAULT: its disk is full", n)
 	w.schedule(w.rand.exponential(w.profile.diskFullMean), func() { n.disk.Full = simdisk.HasRoom })
 }

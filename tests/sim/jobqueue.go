@@ -121,7 +121,7 @@ func (n *node) failFileOperation() (disarm func()) {
 		return func() {}
 	}
 	// OpWrite is listed three times, to make it the most likely.
-	op := drawFrom(w.rand, simdisk.OpCreate, simdisk.OpWrite, simdisk.OpWrite, simdisk.OpWrite,
+	op := w.rand.drawFrom(simdisk.OpCreate, simdisk.OpWrite, simdisk.OpWrite, simdisk.OpWrite,
 		simdisk.OpSync, simdisk.OpSyncDir, simdisk.OpRename)
 	if n.disk.IsArmed(op) {
 		return func() {} // Leave the fault that failDisk armed for the WAL.

@@ -34,7 +34,7 @@ func (w *world) checkRecovery() {
 	})
 
 	members := w.mustRecover()
-	w.mustSucceed(limit, opSet, drawFrom(w.rand, members...))
+	w.mustSucceed(limit, opSet, w.rand.drawFrom(members...))
 	for _, n := range members {
 		w.mustSucceed(limit, opGet, n)
 	}

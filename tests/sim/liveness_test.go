@@ -177,7 +177,7 @@ func TestReplyIsAsOldAsItsCall(t *testing.T) {
 			}
 
 			w.faultsEnded = !tt.sentInFaultPhase
-			call(leader, follower.id, requestVote, args, handleReply, replyLate)
+			leader.call(follower.id, requestVote, args, handleReply, replyLate)
 			w.faultsEnded = true
 			failure := failing(w.checkQuiet)
 

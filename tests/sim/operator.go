@@ -55,7 +55,7 @@ func (w *world) reconcileMembers() {
 		w.requestRemoval(leader, w.nodes[unwanted])
 	case !w.faultsEnded && w.rand.oneIn(addMemberAgainOneIn):
 		// Adding a server that is already a member must be harmless.
-		w.requestAdd(leader, drawFrom(w.rand, w.wantedNodes()...))
+		w.requestAdd(leader, w.rand.drawFrom(w.wantedNodes()...))
 	}
 }
 
@@ -81,7 +81,7 @@ func (w *world) changeMembers() {
 	if n == nil || w.rand.oneIn(askAnyServerOneIn) {
 		n = w.anyNode()
 	}
-	actions := drawFrom(w.rand, 1, 1, 1, 2, 3) // A single action is the most likely.
+	actions := w.rand.drawFrom(1, 1, 1, 2, 3) // A single action is the most likely.
 	for range actions {
 		if n.up {
 			w.takeRandomAction(n)
@@ -137,7 +137,7 @@ func (w *world) addRemovedServer(receiver *node) {
 	if len(removed) == 0 {
 		return
 	}
-	n := drawFrom(w.rand, removed...)
+	n := w.rand.drawFrom(removed...)
 	n.wanted = true
 	w.requestAdd(receiver, n)
 }
@@ -148,7 +148,7 @@ func (w *world) replaceRandomMember(receiver *node) {
 	if !w.canRemoveMember() || !w.canCreateNode() {
 		return
 	}
-	n := drawFrom(w.rand, w.wantedNodes()...)
+	n := w.rand.drawFrom(w.wantedNodes()...)
 	n.wanted = false
 	n.toBeReplaced = true
 	w.requestRemoval(receiver, n)
@@ -160,7 +160,7 @@ func (w *world) removeRandomMember(receiver *node) {
 	if !w.canRemoveMember() {
 		return
 	}
-	n := drawFrom(w.rand, w.wantedNodes()...)
+	n := w.rand.drawFrom(w.wantedNodes()...)
 	if receiver.wanted && w.rand.oneIn(removeSelfOneIn) {
 		n = receiver
 	}

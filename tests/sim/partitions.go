@@ -58,7 +58,7 @@ func (w *world) splitNetwork(shape partitionShape) {
 	heardSide := neitherSide // In a one-way partition, the packets from this side still cross.
 	if w.profile.oneWay {
 		w.marks.hit(markOneWay)
-		heardSide = drawFrom(w.rand, leftSide, rightSide)
+		heardSide = w.rand.drawFrom(leftSide, rightSide)
 	}
 	for _, from := range w.nodes {
 		for _, to := range w.nodes {
@@ -76,7 +76,7 @@ func (w *world) splitNetwork(shape partitionShape) {
 func (w *world) drawSides(shape partitionShape) []partitionSide {
 	sides := make([]partitionSide, len(w.nodes))
 	for place := range sides {
-		sides[place] = drawFrom(w.rand, leftSide, rightSide)
+		sides[place] = w.rand.drawFrom(leftSide, rightSide)
 	}
 	chosen := w.anyNode() // Some shapes isolate this server, or make it the bridge.
 	leader := w.leader()
@@ -107,7 +107,7 @@ func (w *world) formRing() bool {
 	if n < 3 {
 		return false
 	}
-	shuffleSlice(w.rand, order)
+	w.rand.shuffleSlice(order)
 	// A server and n/2 others are a majority. So it needs half of those, rounded up, on each side.
 	near := (n/2 + 1) / 2
 	oneWay := w.profile.oneWay || n == 3
@@ -152,7 +152,7 @@ func (w *world) swizzle() {
 	w.hashEvent("FAULT: stops links one after the other", nil, uint64(len(links)))
 	w.printf("FAULT: %d links stop one after the other", len(links))
 	interval := w.rand.between(10, 1500) * millisecond / int64(len(links))
-	shuffleSlice(w.rand, links) // The links are unclogged in this order.
+	w.rand.shuffleSlice(links) // The links are unclogged in this order.
 	clogOrder := w.rand.Perm(len(links))
 	allCloggedAt := w.now + int64(len(links))*interval
 	for turn, i := range clogOrder {

@@ -151,8 +151,8 @@ const noTrailingEntries = -1
 // checkTransferEnds allows for the longest maxFlushDelay.
 func drawProfile(r randomStream) profile {
 	p := profile{faultsEndAt: r.between(4, 15) * second}
-	p.nodes = drawFrom(r, 1, 2, 3, 3, 3, 3, 3, 4, 5, 5, 5, 5, 7)
-	p.growth = drawFrom(r, allFounders, allFounders, growsBeforeFaults, growsDuringFaults)
+	p.nodes = r.drawFrom(1, 2, 3, 3, 3, 3, 3, 4, 5, 5, 5, 5, 7)
+	p.growth = r.drawFrom(allFounders, allFounders, growsBeforeFaults, growsDuringFaults)
 	p.drawServer(r)
 	p.drawNetwork(r)
 	p.drawLinks(r)
@@ -183,7 +183,7 @@ func drawProfile(r randomStream) profile {
 	}
 	// PatienceTicks makes followers wait longer for their leader, which would upset a scenario.
 	if p.scenario == noScenario && r.oneIn(6) {
-		p.raft.PatienceTicks = drawFrom(r, 1, electionTicks, 200)
+		p.raft.PatienceTicks = r.drawFrom(1, electionTicks, 200)
 	}
 	return p
 }
@@ -227,13 +227,13 @@ func (p *profile) drawKeyedWrites(r randomStream) {
 	if r.oneIn(3) {
 		p.keyedShare = int(r.between(100, 1000))
 		p.rememberedKeyed = int(r.between(1, 8))
-		p.keyedCopyDelay = drawFrom[int64](r, 20, 200, 2000) * millisecond
+		p.keyedCopyDelay = r.drawFrom[int64](20, 200, 2000) * millisecond
 	}
 }
 
 // drawHints decides how often servers are told that a peer's process has ended, rightly or wrongly.
 func (p *profile) drawHints(r randomStream) {
-	p.hintShare = drawFrom(r, 0, 500, 1000)
+	p.hintShare = r.drawFrom(0, 500, 1000)
 	if r.oneIn(4) {
 		p.falseHintEvery = r.between(100, 3000) * millisecond
 	}
@@ -243,13 +243,13 @@ func (p *profile) drawHints(r randomStream) {
 // full batches, full pipelines and full WAL segments.
 func (p *profile) drawServer(r randomStream) {
 	p.raft = raft.Config{ElectionTicks: electionTicks, HeartbeatTicks: simHeartbeatTicks}
-	p.raft.MaxInflight = drawFrom(r, 1, 2, 4, 64)
-	p.raft.MaxBatchBytes = drawFrom(r, 1, 64, 512, 1<<20)
-	p.raft.MaxUncommittedBytes = drawFrom(r, 256, 1<<20, 1<<20)
+	p.raft.MaxInflight = r.drawFrom(1, 2, 4, 64)
+	p.raft.MaxBatchBytes = r.drawFrom(1, 64, 512, 1<<20)
+	p.raft.MaxUncommittedBytes = r.drawFrom(256, 1<<20, 1<<20)
 	p.raft.NoPreVote = r.oneIn(5)
 	p.raft.NoCheckQuorum = r.oneIn(8)
-	p.readTimeoutTicks = drawFrom(r, 20, 200)
-	p.segmentBytes = drawFrom[int64](r, 1<<10, 2<<10, 8<<10, 64<<10)
+	p.readTimeoutTicks = r.drawFrom(20, 200)
+	p.segmentBytes = r.drawFrom[int64](1<<10, 2<<10, 8<<10, 64<<10)
 	p.writesIdleMarks = r.oneIn(2)
 	if r.oneIn(2) {
 		p.delayedFlushShare = int(r.between(100, 900))
@@ -274,16 +274,16 @@ func (p *profile) drawNetwork(r randomStream) {
 	}
 	if r.oneIn(2) {
 		p.duplicateShare = int(r.between(1, 300))
-		p.maxDuplicateDelay = drawFrom(r, 20*millisecond, 300*millisecond, 20*electionTicks*tickPeriod)
+		p.maxDuplicateDelay = r.drawFrom(20*millisecond, 300*millisecond, 20*electionTicks*tickPeriod)
 	}
 	p.slowReplies = r.oneIn(8)
-	p.callDeadline = drawFrom[int64](r, 60, 200, 1000, 3000) * millisecond
+	p.callDeadline = r.drawFrom[int64](60, 200, 1000, 3000) * millisecond
 	p.refuseConnections = r.oneIn(2)
 }
 
 func (p *profile) drawLinks(r randomStream) {
 	if r.oneIn(4) {
-		p.uplinkRate = drawFrom[int64](r, 10_000, 40_000, 200_000)
+		p.uplinkRate = r.drawFrom[int64](10_000, 40_000, 200_000)
 	}
 	if r.oneIn(4) {
 		p.clogShare = int(r.between(1, 10))
@@ -330,7 +330,7 @@ func (p *profile) drawCrashes(r randomStream) {
 }
 
 func (p *profile) drawDisk(r randomStream) {
-	p.writeDelay = drawFrom[int64](r, 0, 50, 5000)
+	p.writeDelay = r.drawFrom[int64](0, 50, 5000)
 	p.diskMin, p.diskMean = 100, 300 // These are the times of a fast disk.
 	if r.oneIn(2) {
 		p.diskMin = r.between(0, 10) * millisecond
@@ -365,10 +365,10 @@ func (p *profile) drawCorruption(r randomStream) {
 // drawSnapshots decides whether servers take snapshots constantly, occasionally or never, and
 // which faults the snapshot files suffer.
 func (p *profile) drawSnapshots(r randomStream) {
-	p.snapshotBytes = drawFrom(r, 1, 1, 200, 1000, noSnapshots)
-	p.raft.TrailingBytes = drawFrom(r, noTrailingEntries, noTrailingEntries, 100, 500, 4<<20)
-	p.chunkBytes = drawFrom(r, 64, 256, raft.MaxChunkBytes)
-	p.jobPauseMean = drawFrom[int64](r, 100, 1000, 30*millisecond)
+	p.snapshotBytes = r.drawFrom(1, 1, 200, 1000, noSnapshots)
+	p.raft.TrailingBytes = r.drawFrom(noTrailingEntries, noTrailingEntries, 100, 500, 4<<20)
+	p.chunkBytes = r.drawFrom(64, 256, raft.MaxChunkBytes)
+	p.jobPauseMean = r.drawFrom[int64](100, 1000, 30*millisecond)
 	if r.oneIn(4) {
 		p.fileErrorShare = int(r.between(10, 200))
 	}
@@ -385,15 +385,15 @@ func (p *profile) drawClients(r randomStream) {
 	p.keys = int(r.between(1, 5))
 	// This caps the clients' combined rate at 10 to 200 operations per virtual second.
 	p.thinkTime = int64(p.clients) * r.between(5, 100) * millisecond
-	p.clientTimeout = drawFrom[int64](r, 200, 1000, 5000) * millisecond
+	p.clientTimeout = r.drawFrom[int64](200, 1000, 5000) * millisecond
 	p.readShare = int(r.between(100, 800))
 	p.deleteShare = int(r.between(0, 80))
 	if r.oneIn(2) {
 		p.maxRetries = int(r.between(1, 4))
 		p.retryDelay = r.between(0, 300) * millisecond
 	}
-	p.newSessionShare = drawFrom(r, 0, 20, 20, 800)
-	p.serverRetryShare = drawFrom(r, 0, 300, 1000)
+	p.newSessionShare = r.drawFrom(0, 20, 20, 800)
+	p.serverRetryShare = r.drawFrom(0, 300, 1000)
 	if r.oneIn(2) {
 		p.idleStartShare = int(r.between(1, 200))
 		p.idleEndShare = int(r.between(100, 200))

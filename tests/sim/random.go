@@ -35,10 +35,10 @@ func (r randomStream) oneIn(n int) bool { return r.IntN(n) == 0 }
 func (r randomStream) twoInThree() bool { return !r.oneIn(3) }
 
 // drawFrom returns one of choices at random. Callers repeat a choice to make it more likely.
-func drawFrom[T any](r randomStream, choices ...T) T { return choices[r.IntN(len(choices))] }
+func (r randomStream) drawFrom[T any](choices ...T) T { return choices[r.IntN(len(choices))] }
 
 // shuffleSlice puts the elements of s in random order.
-func shuffleSlice[T any](r randomStream, s []T) {
+func (r randomStream) shuffleSlice[T any](s []T) {
 	r.Shuffle(len(s), func(i, j int) { s[i], s[j] = s[j], s[i] })
 }
 

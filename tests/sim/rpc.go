@@ -32,46 +32,46 @@ type outgoingCall[A, R rpc.Message] struct {
 // call starts an RPC. serve runs on the receiver whenever the request arrives, and done runs on the
 // caller when the RPC ends. The request is encoded once and decoded each time that it arrives, so two
 // servers never share memory.
-func call[A, R rpc.Message](
-	from *node, to raft.NodeID, kind messageKind, args A,
+func (n *node) call[A, R rpc.Message](
+	to raft.NodeID, kind messageKind, args A,
 	done func(R, error), serve func(*node, A, func(R)),
 ) {
-	w := from.w
+	w := n.w
 	o := &outgoingCall[A, R]{
-		from:           from,
-		to:             w.network.dial(from, to),
-		generation:     from.generation,
+		from:           n,
+		to:             w.network.dial(n, to),
+		generation:     n.generation,
 		kind:           kind,
 		done:           done,
 		serve:          serve,
 		fromFaultPhase: !w.faultsEnded,
 	}
 	packet := rpc.Encode(nil, args)
-	from.requestsSent++
-	w.hashMessage("sends to", kind, from, o.to, packet)
+	n.requestsSent++
+	w.hashMessage("sends to", kind, n, o.to, packet)
 	if w.options.All {
-		w.printf("%v", describeRequest(from, o.to, args).event(Sent))
+		w.printf("%v", describeRequest(n, o.to, args).event(Sent))
 	}
 	arrive := func() { o.arrive(packet) }
 	if w.isScripted() {
 		// The script decides whether the request arrives, and when the caller gives up.
 		expire := func() { o.finish("gives up on", errDeadline, nil) }
-		o.request = w.stage.sendRequest(describeRequest(from, o.to, args), arrive, expire)
+		o.request = w.stage.sendRequest(describeRequest(n, o.to, args), arrive, expire)
 		return
 	}
 
 	// A large request must first leave through the caller's uplink. Its deadline counts from then on.
-	send := func() { w.network.carry(kind, from, o.to, o.fromFaultPhase, arrive) }
-	uplinkDelay := w.network.reserveUplink(from, len(packet))
+	send := func() { w.network.carry(kind, n, o.to, o.fromFaultPhase, arrive) }
+	uplinkDelay := w.network.reserveUplink(n, len(packet))
 	if uplinkDelay == 0 {
 		send()
 	} else {
-		w.scheduleInGeneration(uplinkDelay, from, send)
+		w.scheduleInGeneration(uplinkDelay, n, send)
 	}
-	from.mayCrash(crashAfterRequest)
-	w.scheduleInGeneration(uplinkDelay+o.deadline(args), from, func() { o.giveUp(args, errDeadline) })
+	n.mayCrash(crashAfterRequest)
+	w.scheduleInGeneration(uplinkDelay+o.deadline(args), n, func() { o.giveUp(args, errDeadline) })
 	if !o.to.up && w.profile.refuseConnections {
-		w.scheduleInGeneration(w.network.delay(kind), from, func() { o.giveUp(args, errRefused) })
+		w.scheduleInGeneration(w.network.delay(kind), n, func() { o.giveUp(args, errRefused) })
 	}
 }
 

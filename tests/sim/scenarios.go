@@ -35,7 +35,7 @@ func (s scenario) String() string {
 // drawScenario picks a scenario other than strandedReaders, and adapts the profile to it. It picks
 // laggards three times as often as each of the others.
 func (p *profile) drawScenario(r randomStream) {
-	p.scenario = drawFrom(r, shortLeaderships, deposedReaders, youngCluster, powerCuts,
+	p.scenario = r.drawFrom(shortLeaderships, deposedReaders, youngCluster, powerCuts,
 		laggards, laggards, laggards, memberChanges, neededLearner)
 	switch p.scenario {
 	case shortLeaderships:
@@ -85,8 +85,8 @@ func (p *profile) drawDeposedReaders(r randomStream) {
 // write often, and servers compact their logs early and keep few entries.
 func (p *profile) drawLaggards(r randomStream) {
 	p.nodes = max(p.nodes, 3)
-	p.snapshotBytes = drawFrom(r, 1, 400)
-	p.raft.TrailingBytes = drawFrom(r, noTrailingEntries, 60)
+	p.snapshotBytes = r.drawFrom(1, 400)
+	p.raft.TrailingBytes = r.drawFrom(noTrailingEntries, 60)
 	p.partitionEvery = 0
 	p.limitDelayAndLoss()
 	p.delayMin = 2 * millisecond

@@ -10,9 +10,9 @@ import "dbdb/raft"
 // the limits of that range, and sometimes leaves the first few disks fast.
 func (p *profile) drawSlowHardware(r randomStream) {
 	maxRoundTrip, maxSyncTime := hardwareLimits()
-	p.roundTrip = drawFrom(r, millisecond, r.between(millisecond, maxRoundTrip), maxRoundTrip)
-	p.syncTime = drawFrom(r, r.between(0, maxSyncTime/10), r.between(0, maxSyncTime), maxSyncTime)
-	p.fastDisks = drawFrom(r, 0, r.IntN(p.nodes))
+	p.roundTrip = r.drawFrom(millisecond, r.between(millisecond, maxRoundTrip), maxRoundTrip)
+	p.syncTime = r.drawFrom(r.between(0, maxSyncTime/10), r.between(0, maxSyncTime), maxSyncTime)
+	p.fastDisks = r.drawFrom(0, r.IntN(p.nodes))
 
 	// With tiny batches or chunks, the number of slow rounds would grow with the log.
 	const mebibyte = 1 << 20

@@ -108,7 +108,7 @@ func (w *world) checkTransfer() {
 	p := &w.profile
 	members := w.mustRecover()
 	leader := w.establishedLeader()
-	target := drawFrom(w.rand, members...)
+	target := w.rand.drawFrom(members...)
 	if target == leader {
 		return
 	}

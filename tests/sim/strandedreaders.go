@@ -16,7 +16,7 @@ import "slices"
 // leader must not count the visitor toward the quorum that confirms a read.
 func (p *profile) drawStrandedReaders(r randomStream) {
 	p.scenario = strandedReaders
-	p.nodes = drawFrom(r, 3, 5)
+	p.nodes = r.drawFrom(3, 5)
 	p.growth = allFounders
 	p.visitingLearner = r.oneIn(2)
 	if p.visitingLearner {
@@ -88,7 +88,7 @@ func (w *world) strand(leader *node) {
 func (w *world) drawCompanions(leader *node) []*node {
 	conf := leader.view.Configuration
 	others := w.nodesWhere(func(n *node) bool { return n != leader && conf.IsVoter(n.id) })
-	shuffleSlice(w.rand, others)
+	w.rand.shuffleSlice(others)
 	companions := max(0, len(others)-conf.Quorum())
 	return others[:companions]
 }
@@ -116,7 +116,7 @@ func (w *world) readAndWriteFor(duration int64, stranded []*node) {
 	atRandomTime := func(send func()) { w.schedule(w.rand.between(0, duration), send) }
 	for range writesAndStrandedReads {
 		atRandomTime(func() { w.sendOneOperation(opSet, w.leader()) })
-		atRandomTime(func() { w.sendOneOperation(opGet, drawFrom(w.rand, stranded...)) })
+		atRandomTime(func() { w.sendOneOperation(opGet, w.rand.drawFrom(stranded...)) })
 	}
 	for range readsAnywhere {
 		atRandomTime(func() { w.sendOneOperation(opGet, w.anyNode()) })

@@ -69,7 +69,7 @@ func (w *world) drawSurvivors() []*node {
 	if w.rand.oneIn(largerQuorumOneIn) && ineligible > 0 {
 		size += w.rand.IntN(len(eligible) - size + 1)
 	}
-	shuffleSlice(w.rand, eligible)
+	w.rand.shuffleSlice(eligible)
 	survivors := eligible[:size]
 
 	needsOthers := func(conf raft.Configuration) bool {
@@ -185,7 +185,7 @@ func (w *world) cutSomeLinks(n *node) {
 			continue
 		}
 		const onlyIncoming, onlyOutgoing, both = 0, 1, 2
-		direction := drawFrom(w.rand, onlyIncoming, onlyOutgoing, both, both)
+		direction := w.rand.drawFrom(onlyIncoming, onlyOutgoing, both, both)
 		if direction != onlyIncoming {
 			w.network.cut[n.place][other.place] = true
 		}
