@@ -221,14 +221,21 @@ func TestDialGetsTheValuesOfTheCallsContext(t *testing.T) {
 }
 
 func TestTLSConfigMayBeSharedWithAnHTTP2Transport(t *testing.T) {
-	server := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	server := httptest.NewTestServer(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	server.TLS = &tls.Config{NextProtos: []string{"h2", "http/1.1"}}
-	server.StartTLS()
-	defer server.Close()
-	shared := server.Client().Transport.(*http.Transport).TLSClientConfig
+	transport := server.Client().Transport.(*http.Transport)
+	shared := transport.TLSClientConfig
 	shared.NextProtos = []string{"h2", "http/1.1"}
+	// The client does its own handshake, so it needs the connection below the transport's TLS.
+	dialServer := func(ctx context.Context, addr string) (net.Conn, error) {
+		conn, err := transport.DialTLSContext(ctx, "tcp", addr)
+		if err != nil {
+			return nil, err
+		}
+		return conn.(*tls.Conn).NetConn(), nil
+	}
 
-	c, err := client.New(client.Config{Endpoints: []string{server.URL}, TLS: shared, FixedEndpoints: true})
+	c, err := client.New(client.Config{TLS: shared, Dial: dialServer, FixedEndpoints: true})
 	require.NoError(t, err)
 	defer c.Close()
 	_, err = c.Send(t.Context(), c.Endpoints()[0], client.Request{Path: "/healthz"})
