@@ -24,8 +24,11 @@ func (l line) entry() Entry {
 	return Entry{l.Key, l.Value + string(l.Base64), l.Index, time.Duration(l.TTL) * time.Second}
 }
 
-// parseLine decodes a line, including its newline. The most common kinds bypass encoding/json, which would take
-// a third of a scan's CPU time: markers, and entries without escapes or a TTL.
+// parseLine decodes a line, including its newline.
+//
+// It parses the most common lines by hand: markers, and ASCII entries without escapes or a TTL. Even with one
+// decoder for the whole response, encoding/json/v2 would add a third to the client's CPU time for a List of
+// 5,000 values of 100 bytes, and nearly double it for values of 16 bytes.
 func parseLine(text []byte) (l line, ok bool) {
 	key, rest := cutPlainField(text, `{"key":"`)
 	value, rest := cutPlainField(rest, `,"value":"`)
