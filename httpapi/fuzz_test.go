@@ -36,10 +36,9 @@ func changes(f *fake) int {
 	return len(f.Commands) + len(f.Learners) + len(f.Removals) + len(f.Targets)
 }
 
-// FuzzRequest sends requests with any method, target, header and body. The handler does not
-// panic, and no answer is a 5xx. After a 4xx nothing has changed. A command in the log is the
-// one that encoding/json finds in the body, and a value is that of the key that net/url finds
-// in the query.
+// FuzzRequest sends the HTTP API any request, and checks that it causes no panic or 5xx, and that a rejected request
+// changes nothing. A command in the log must be the one that encoding/json finds in the body, and a value must be that
+// of the key that net/url finds in the query.
 func FuzzRequest(f *testing.F) {
 	set := []byte(`{"op":"set","key":"k","value":"v"}`)
 	f.Add("POST", "/apply", "", "", set)
@@ -187,7 +186,7 @@ func requireValue(t *testing.T, f *fake, query string, w *httptest.ResponseRecor
 	require.Equal(t, []string{map[bool]string{true: "true", false: "false"}[found]}, w.Header()["Dbdb-Found"])
 }
 
-// FuzzQuery compares valid queries with net/url.
+// FuzzQuery parses any query string, and checks that it is rejected with a 400, or read as net/url reads it.
 func FuzzQuery(f *testing.F) {
 	f.Add("key=x&consistency=stale")
 	f.Add("key=a+b%2Bc&&")

@@ -14,8 +14,8 @@ import (
 
 // This file fuzzes the two inputs that a store decodes: commands and snapshots.
 
-// FuzzApply applies arbitrary bytes as a committed command. If the bytes do not decode, the store must
-// refuse them and change no key. Otherwise the store must do what its model, a plain map, does.
+// FuzzApply applies any bytes as a committed command, and checks that the store refuses them or does what a plain map
+// does. It must refuse exactly the bytes that do not decode, and then change no key.
 func FuzzApply(f *testing.F) {
 	addCommandSeeds(f)
 	f.Fuzz(func(t *testing.T, data []byte) {
@@ -120,8 +120,8 @@ func addCommandSeeds(f *testing.F) {
 	}
 }
 
-// FuzzRestore restores arbitrary bytes into a store that has keys. The store must either reject the
-// bytes and stay unchanged, or reach a valid state whose snapshot has the same bytes.
+// FuzzRestore restores any bytes as a snapshot, and checks that the store rejects them and stays unchanged, or reaches
+// a valid state. The snapshot of that state must have the same bytes.
 //
 // A snapshot ends with its number of entries, which the fuzzer rarely gets right. If addTrailer is
 // set, the test appends this trailer, so that more inputs are accepted.

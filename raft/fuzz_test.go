@@ -9,8 +9,8 @@ import (
 
 // These tests give the decoders arbitrary bytes, as a corrupt WAL or a faulty peer could.
 
-// FuzzDecodeEntry decodes entries until the first error. Each accepted entry must be valid, must take its data from the
-// input, and must survive a round trip through the encoder.
+// FuzzDecodeEntry decodes any bytes as log entries, and checks that each accepted entry is valid and survives encoding
+// and decoding. The entry must also take its data from the input.
 func FuzzDecodeEntry(f *testing.F) {
 	command := AppendEntry(nil, Entry{Index: 3, Term: 2, Kind: EntryCommand, Data: []byte("x")})
 	f.Add(AppendEntry(command, Entry{Index: 1, Term: 1, Kind: EntryConfiguration, Data: members(3).Encode()}))
@@ -45,8 +45,8 @@ func FuzzDecodeEntry(f *testing.F) {
 	})
 }
 
-// FuzzDecodeConfiguration checks that an accepted configuration has valid members, survives a round trip through the
-// encoder, and can form a majority.
+// FuzzDecodeConfiguration decodes any bytes as a list of members, and checks that an accepted list is valid and can
+// form a majority. The list must also survive a round trip through the encoder.
 func FuzzDecodeConfiguration(f *testing.F) {
 	f.Add(members(3).Encode())
 	f.Add(members(1).with(n9).Encode())

@@ -26,8 +26,8 @@ const (
 	withoutRepair = false
 )
 
-// FuzzDecode checks that a decoder either rejects its input, or returns a valid message that survives another
-// round trip. Package replica's FuzzAnyMessages tests how a server handles the valid messages.
+// FuzzDecode decodes any bytes as a Raft message, and checks that an accepted message is valid and survives encoding
+// and decoding. Package replica's FuzzAnyMessages tests how a server handles the valid messages.
 func FuzzDecode(f *testing.F) {
 	for _, sample := range sampleMessages {
 		f.Add(byte(sample.kind), sample.encoded())
@@ -61,8 +61,8 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-// FuzzReadHello reads its input as a hello and as a welcome. A decoded message must encode to the input again.
-// A server may accept only a hello that is addressed to it, from another server of its own cluster.
+// FuzzReadHello reads any bytes as a handshake, and checks that a server accepts only a hello to itself from a peer in
+// its own cluster. The input is also read as a welcome. A decoded message must encode to the input again.
 func FuzzReadHello(f *testing.F) {
 	f.Add(validHello(forSnapshots).encode(newestVersion))
 	f.Add(welcome{cluster: clusterID, self: node2, reason: "cluster ID mismatch"}.encode(newestVersion))
@@ -100,8 +100,9 @@ func checkHandshakeMessage(t *testing.T, data []byte) {
 	}
 }
 
-// FuzzReadFrames delivers its input to a frameReader in writes of 1 to 256 bytes. Every accepted frame must encode
-// to its input again, and may take at most twice its size in memory, plus readStepBytes.
+// FuzzReadFrames reads any bytes from a connection, and checks that each accepted frame matches its bytes and takes
+// little memory. The input arrives in writes of 1 to 256 bytes. A frame may take at most twice its size in memory, plus
+// readStepBytes.
 func FuzzReadFrames(f *testing.F) {
 	const largestWrites, singleByteWrites byte = 255, 0
 	twoFrames := slices.Concat(heartbeatFrame(f, 1), heartbeatFrame(f, 300))
@@ -148,8 +149,8 @@ func writeInPartsAndClose(conn net.Conn, data []byte, partBytes int) {
 	}
 }
 
-// FuzzServerConnection sends its input to a server after a valid hello of node1. Only valid requests of node1
-// may reach the handler, and the server's goroutines must exit when the client closes the connection.
+// FuzzServerConnection sends a node any bytes after a handshake, and checks that only valid requests get through and no
+// goroutine leaks. The hello is node1's, so each request that reaches the handler must be node1's too.
 func FuzzServerConnection(f *testing.F) {
 	for i, sample := range sampleMessages {
 		isSnapshotConn := i%2 == 0
@@ -185,8 +186,9 @@ func FuzzServerConnection(f *testing.F) {
 	})
 }
 
-// FuzzClientConnection makes one call of each kind, and sends its input to the client on both connections in place
-// of the replies. Every call must end exactly once, with a valid reply or an error, and Close must not hang.
+// FuzzClientConnection answers a node's calls to a peer with any bytes, and checks that each call ends once, with a
+// valid reply or an error. The client makes one call of each kind, and gets the input on both connections. Close must
+// not hang.
 func FuzzClientConnection(f *testing.F) {
 	for i, sample := range sampleMessages {
 		seq := uint64(i / 2) // The client numbers its calls from 0, so most seeds match a pending call's number.

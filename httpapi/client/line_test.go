@@ -8,7 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The fast paths of parseLine must accept the same lines as encoding/json, and decode them to the same values.
+// FuzzParseLineAgreesWithJSON gives the client any line of a stream, and checks that its fast parser agrees with
+// encoding/json.
 func FuzzParseLineAgreesWithJSON(f *testing.F) {
 	for _, text := range []string{
 		`{"key":"a","value":"b","index":7}`,

@@ -9,7 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A valid address must fit into a configuration, which every member has to decode.
+// FuzzValidate validates any text as an address, and checks that every member could decode a configuration with an
+// accepted address.
 func FuzzValidate(f *testing.F) {
 	f.Add("localhost:2221")
 	f.Add("[::1%lo]:1")

@@ -13,8 +13,9 @@ import (
 	"dbdb/rpc"
 )
 
-// FuzzAnyMessages gives the replica n1 an arbitrary script of encoded messages, ticks and client requests.
-// The replica has a real WAL, real snapshot files and a real store, on a simulated disk.
+// FuzzAnyMessages gives one Raft server any series of messages, ticks and requests, and checks that it handles them and
+// can then restart. The server is the replica n1. It has a real WAL, real snapshot files and a real store, on a
+// simulated disk.
 //
 // Whatever indexes, terms and lengths the messages have, three properties must hold:
 //

@@ -16,8 +16,9 @@ import (
 // This file fuzzes the two ways in which the package reads untrusted bytes: it opens a data directory, and it
 // receives a snapshot from a leader.
 
-// FuzzOpen opens a directory with up to two segments and a snapshot file, all of arbitrary bytes. If reseal is set,
-// it first corrects the segments' numbers and checksums, because the fuzzer would rarely get past those checks.
+// FuzzOpen opens a write-ahead log whose files have any bytes, and checks that the log is either rejected or usable.
+// The directory has up to two segments and a snapshot file. If reseal is set, the test first corrects the segments'
+// numbers and checksums, because the fuzzer would rarely get past those checks.
 func FuzzOpen(f *testing.F) {
 	for _, w := range seedWorkloads() {
 		addOpenSeeds(f, diskWithWorkload(f, w, tinySegment))
@@ -92,8 +93,9 @@ func addOpenSeeds(f *testing.F, disk *simdisk.Disk) {
 	}
 }
 
-// FuzzOpenFrames opens a segment with up to two frames, which have arbitrary payloads but correct checksums.
-// Arbitrary bytes follow the frames. The directory also has a snapshot of entry 1, which a record may name.
+// FuzzOpenFrames opens a write-ahead log with any records but correct checksums, and checks that the log is either
+// rejected or usable. Its segment has up to two frames, which arbitrary bytes follow. The directory also has a snapshot
+// of entry 1, which a record may name.
 func FuzzOpenFrames(f *testing.F) {
 	snapshot := snapshotAt(entry{index: 1, term: 1})
 	saves := workloadOfLength(5).saves
@@ -208,8 +210,8 @@ func readDataFiles(t *testing.T, disk *simdisk.Disk) map[string]string {
 	return files
 }
 
-// FuzzReceivedBytes receives a snapshot file of arbitrary bytes. An accepted file must equal the file that the
-// server itself would write for the same snapshot.
+// FuzzReceivedBytes receives any bytes as a snapshot file, and checks that an accepted file is the one that the server
+// itself would write.
 func FuzzReceivedBytes(f *testing.F) {
 	valid := encodeSnapshot(f, sampleSnapshot, dataFor(sampleSnapshot))
 	f.Add(valid, uint16(32*kibibyte))
@@ -224,8 +226,8 @@ func FuzzReceivedBytes(f *testing.F) {
 	})
 }
 
-// FuzzReceived receives a snapshot file that has arbitrary metadata and blocks, but correct checksums. The file
-// must be accepted if and only if its contents are valid and no bytes follow its trailer.
+// FuzzReceived receives a snapshot file with any contents but correct checksums, and checks that exactly the valid
+// files are accepted. A file with bytes after its trailer is not valid.
 func FuzzReceived(f *testing.F) {
 	const index, term, configIndex uint64 = 7, 3, 2
 	config := sampleSnapshot.Configuration.Encode()

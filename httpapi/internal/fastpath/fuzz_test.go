@@ -58,8 +58,8 @@ func echo(w http.ResponseWriter, r *http.Request) {
 	_, _ = io.WriteString(w, text)
 }
 
-// FuzzServer sends any bytes to a Server and to an http.Server. Their answers are the same
-// to the last byte. Virtual time makes their dates the same too.
+// FuzzServer sends any bytes to dbdb's fast HTTP server and to Go's, and checks that their responses are the same to
+// the last byte. Virtual time makes their dates the same too.
 func FuzzServer(f *testing.F) {
 	post := "POST /apply HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n\r\n{}"
 	get := "GET /get?key=k HTTP/1.1\r\nHost: localhost\r\n\r\n"

@@ -71,6 +71,8 @@ func TestScanYieldsAfterEachFragment(t *testing.T) {
 	assert.Greater(t, int(runs.Load()), 4*kvstore.MaxValueBytes/pieceBytes/2)
 }
 
+// FuzzStringIsEncodedLikeEncodingJSON encodes any string for a stream, and checks that the result agrees with
+// encoding/json.
 func FuzzStringIsEncodedLikeEncodingJSON(f *testing.F) {
 	for _, s := range []string{
 		"", "23", "a\"b\\c", "\x00\x01\x1f\x7f", "\b\f\n\r\t", "<>&'", "☃", "\U0001F600", "\u2028\u2029", "\u2027\u202a",

@@ -12,6 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// FuzzFieldsAreDecodedLikeEncodingJSON decodes any request body, and checks that it is rejected with a 400, or read as
+// encoding/json reads it.
 func FuzzFieldsAreDecodedLikeEncodingJSON(f *testing.F) {
 	for _, s := range []string{
 		`{}`, `{"op":"set","key":"x","value":"23"}`, ` { "key" : "\u00e9\ud83d\ude00\n" } `, `{"key":"\ud800"}`, `{"key":1}`,
@@ -45,6 +47,8 @@ func FuzzFieldsAreDecodedLikeEncodingJSON(f *testing.F) {
 	})
 }
 
+// FuzzEveryObjectOfStringsIsValid puts any three strings into a JSON request, and checks that the decoder returns them
+// unchanged.
 func FuzzEveryObjectOfStringsIsValid(f *testing.F) {
 	f.Add("set", "x", "23")
 	f.Add(`\`, `\\"`, `"`)
