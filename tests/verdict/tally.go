@@ -16,7 +16,7 @@ type Finding struct {
 
 // Tally counts the runs of one stage.
 type Tally struct {
-	Unit     string // what the stage runs, in the plural, such as "schedules"
+	Unit     string // what the stage runs, in the plural, such as "fuzz targets"
 	Runs     int
 	Findings []Finding
 	// HasHung is set if a run had to be aborted after minutes of real time.

@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"text/tabwriter"
 )
@@ -13,6 +14,9 @@ func Text(tallies ...Tally) string { return TextWith(Headline(tallies...), talli
 func TextWith(headline string, tallies ...Tally) string {
 	return examples(tallies) + table(tallies) + "\n" + headline + "\n" + coverage(tallies)
 }
+
+// Incomplete is the headline of a run that has no finding, and yet has not passed.
+const Incomplete = "Verdict: incomplete. No check has failed, but the run has not done all that it should."
 
 // Headline names the gravest kind that was found. It never says "safe", which no test can show.
 func Headline(tallies ...Tally) string {
@@ -35,15 +39,21 @@ func FindHeadline(output string) (kind Kind, found bool) {
 	return 0, false
 }
 
-// examples lists each stage's first finding of each kind. It leaves out the gravest finding, whose whole evidence
-// precedes the verdict.
+// examples lists, for each stage and kind, one finding and the seeds of the others. The example is never the gravest
+// finding, whose whole evidence precedes the verdict.
 func examples(tallies []Tally) (text string) {
 	gravest := Gravest(tallies...)
 	for _, kind := range Kinds {
 		for _, t := range tallies {
 			found := t.Of(kind)
-			if len(found) > 0 && found[0] != *gravest {
-				text += fmt.Sprintf("  %v, in the %s: %s\n      %s\n", kind, t.Unit, found[0].Summary, found[0].Rerun)
+			k := slices.IndexFunc(found, func(f Finding) bool { return f != *gravest })
+			if k < 0 {
+				continue
+			}
+			example := found[k]
+			text += fmt.Sprintf("  %v, in the %s: %s\n      %s\n", kind, t.Unit, example.Summary, example.Rerun)
+			if len(found) > 1 && example.Seed != 0 {
+				text += fmt.Sprintf("      That command can repeat each of these seeds: %s\n", listSeeds(found))
 			}
 		}
 	}
@@ -51,6 +61,28 @@ func examples(tallies []Tally) (text string) {
 		return ""
 	}
 	return "Examples of the other findings:\n" + text + "\n"
+}
+
+// maxListedSeeds keeps a bug that fails hundreds of seeds from pushing its evidence off the screen.
+const maxListedSeeds = 20
+
+// listSeeds returns the seeds of the findings, in ascending order.
+func listSeeds(findings []Finding) string {
+	var seeds []uint64
+	for _, f := range findings {
+		if f.Seed != 0 {
+			seeds = append(seeds, f.Seed)
+		}
+	}
+	slices.Sort(seeds)
+	var listed []string
+	for _, seed := range seeds[:min(len(seeds), maxListedSeeds)] {
+		listed = append(listed, fmt.Sprint(seed))
+	}
+	if omitted := len(seeds) - len(listed); omitted > 0 {
+		listed = append(listed, fmt.Sprintf("and %d more", omitted))
+	}
+	return strings.Join(listed, ", ")
 }
 
 func table(tallies []Tally) string {

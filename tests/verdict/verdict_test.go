@@ -52,3 +52,20 @@ func TestRunsOfDifferentStagesAreNotAddedUp(t *testing.T) {
 func TestMilderFindingsKeepTheirCommands(t *testing.T) {
 	assert.Regexp(t, "(?s)rerun slower.*rerun different", Text(tallyOf(0, Different), tallyOf(0, Slower, WrongResult)))
 }
+
+// slowSeeds returns a tally in which the seeds from 1 to last are slower.
+func slowSeeds(last uint64) Tally {
+	var tally Tally
+	for seed := uint64(1); seed <= last; seed++ {
+		tally.Add(&Finding{Kind: Slower, Seed: seed, Rerun: fmt.Sprint("rerun -seed ", seed)})
+	}
+	return tally
+}
+
+func TestEachFailingSeedOfOneKindIsNamed(t *testing.T) {
+	assert.Regexp(t, `rerun -seed 2\n.*these seeds: 1, 2, 3\n`, Text(slowSeeds(3)))
+}
+
+func TestHundredsOfFailingSeedsDoNotFillTheScreen(t *testing.T) {
+	assert.Contains(t, Text(slowSeeds(800)), "19, 20, and 780 more\n")
+}
