@@ -4,6 +4,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dbdb/tests/partition/history"
@@ -17,11 +18,10 @@ import (
 // longCampaign returns a campaign that is far from having run enough seeds, so only a failure can end it.
 func longCampaign(o options) *campaign {
 	return &campaign{
-		opts:         o,
-		minSeeds:     100,
-		totals:       newTotals(),
-		lastProgress: time.Now(),
-		progress:     io.Discard,
+		opts:     o,
+		minSeeds: 100,
+		totals:   newTotals(),
+		progress: newProgress(io.Discard),
 	}
 }
 
@@ -49,16 +49,48 @@ func TestCampaignGoesOnUntilAWrongResultAndShowsTheGravest(t *testing.T) {
 }
 
 func TestProgressNamesTheMinimumOnlyUntilItIsReached(t *testing.T) {
-	var progress strings.Builder
 	c := longCampaign(options{})
-	c.minSeeds, c.progress = 2, &progress
+	c.minSeeds = 2
 
-	for seed := range uint64(3) {
-		c.add(passedSeed(seed))
-		c.printProgress()
+	c.add(passedSeed(1))
+	assert.Contains(t, c.seedsSoFar(), "1 of at least 2 seeds")
+
+	c.add(passedSeed(2))
+	assert.Equal(t, "2 seeds", strings.TrimSpace(c.seedsSoFar()))
+}
+
+// linesOfAnHour returns how many lines name a fault, if a seed ends every second for an hour.
+func linesOfAnHour(t *testing.T, isTerminal bool) int {
+	var out strings.Builder
+	seed := passedSeed(1)
+	seed.Faults = []history.Span{{Name: "kill of node1", Nodes: []int{0}}, {Name: "steady load"}}
+	synctest.Test(t, func(*testing.T) {
+		c := longCampaign(options{})
+		c.progress = newProgress(&out)
+		c.progress.isTerminal = isTerminal
+		for range 3600 {
+			time.Sleep(time.Second)
+			c.add(seed)
+		}
+	})
+	return strings.Count(out.String(), "kill of node1\n")
+}
+
+func TestFaultsGoByOnATerminalButDoNotFloodALog(t *testing.T) {
+	const terminal, log = true, false
+
+	assert.Equal(t, 3600, linesOfAnHour(t, terminal))
+	assert.InDelta(t, 50, linesOfAnHour(t, log), 20)
+}
+
+func TestOnlySeedsThatPassHaveSurvivedTheirFaults(t *testing.T) {
+	sum := newTotals()
+	for _, seed := range []trial{passedSeed(1), passedSeed(2), failedSeed(3, verdict.Different, history.Stability)} {
+		seed.Survived = map[history.Incident]int{history.Kill: 5}
+		sum.add(seed)
 	}
 
-	assert.Regexp(t, `^virtual: 1 of at least 2 seeds in .*\nvirtual: 2 seeds in .*\nvirtual: 3 seeds in `, progress.String())
+	assert.Equal(t, 10, sum.attachTo(history.Result{}).Survived[history.Kill])
 }
 
 func TestRetriesAreBlamedOnlyIfSomeSeedAppliedAWriteTwice(t *testing.T) {
@@ -74,17 +106,17 @@ func TestRetriesAreBlamedOnlyIfSomeSeedAppliedAWriteTwice(t *testing.T) {
 	assert.Contains(t, sum.attachTo(lostWrite.Result).Hint(), "applied twice")
 }
 
-func TestCampaignThatGoesOnAnnouncesOnlyTheFirstOfEqualFailures(t *testing.T) {
-	var progress strings.Builder
+func TestCampaignAnnouncesEachFailingSeed(t *testing.T) {
+	var out strings.Builder
 	c := longCampaign(options{})
-	c.progress = &progress
-	slow := failedSeed(1, verdict.Slower, history.Locks)
-	slow.Rerun = "the rerun command"
+	c.progress = newProgress(&out)
+	first, second := failedSeed(1, verdict.Slower, history.Locks), failedSeed(2, verdict.Slower, history.Locks)
+	first.Rerun, second.Rerun = "the first command", "the second command"
 
-	c.add(slow)
-	c.add(slow)
+	c.add(first)
+	c.add(second)
 
-	assert.Equal(t, 1, strings.Count(progress.String(), "the rerun command"))
+	assert.Regexp(t, "Seed 1 fails.*the first command\nSeed 2 fails.*the second command\n", out.String())
 }
 
 func TestSeedCountsOnceIfShrinkingFindsAWrongResult(t *testing.T) {

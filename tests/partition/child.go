@@ -39,7 +39,7 @@ func hangTimeout() time.Duration {
 }
 
 // runInChild runs a seed with further flags, and returns its result. It aborts the child when ctx ends, or after
-// hangTimeout. It also adds the child's time to the campaign's totals.
+// hangTimeout.
 func (c *campaign) runInChild(ctx context.Context, seed uint64, flags ...string) trial {
 	ctx, cancel := context.WithTimeout(ctx, hangTimeout())
 	defer cancel()
@@ -72,11 +72,6 @@ func (c *campaign) runInChild(ctx context.Context, seed uint64, flags ...string)
 			t.Violations[k].Steps = report.DrawSteps(t.World.Nodes, steps, v)
 		}
 	}
-
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.totals.virtualTime += t.Duration
-	c.totals.cpuTime += child.ProcessState.UserTime() + child.ProcessState.SystemTime()
 	return t
 }
 

@@ -63,6 +63,7 @@
 //   - options.go: the values of the flags.
 //   - campaign.go: many seeds, and the choice of the seed to show.
 //   - totals.go: what those seeds have checked and found.
+//   - progress.go: what the user sees in the meantime.
 //   - child.go: the process of one seed.
 //   - messages.go: what that process tells the campaign while it runs.
 //   - crash.go: the result of a process that has crashed.

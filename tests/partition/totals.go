@@ -19,14 +19,15 @@ type totals struct {
 	checked  map[string]int          // the number of checks of each guarantee
 	reached  map[history.Limit]bool  // the limits of dbdb that some burst of requests has reached
 
+	survived map[history.Incident]int // the incidents of the seeds that have passed
+
 	appliedTwice bool // whether any seed has seen a write applied twice
 
 	// These flags show whether a fault or an interrupt that the user has selected has happened in any seed.
 	hasInjectedFault bool
 	hasInterrupted   bool
 
-	// These times include every child process, even a repetition of a seed.
-	virtualTime, cpuTime time.Duration
+	virtualTime time.Duration // how long the seeds have lasted on their own clocks
 }
 
 func newTotals() totals {
@@ -34,6 +35,7 @@ func newTotals() totals {
 		violated: map[string]verdict.Kind{},
 		checked:  map[string]int{},
 		reached:  map[history.Limit]bool{},
+		survived: map[history.Incident]int{},
 	}
 }
 
@@ -44,6 +46,12 @@ func (sum *totals) add(t trial) {
 		sum.checked[guarantee] += checks
 	}
 	maps.Copy(sum.reached, t.Reached)
+	if t.Finding() == nil { // A child does not know of a crash at its exit, or of a repetition that differs.
+		for incident, count := range t.Survived {
+			sum.survived[incident] += count
+		}
+	}
+	sum.virtualTime += t.Duration
 	sum.hasInjectedFault = sum.hasInjectedFault || t.hadFaultAfterBootstrap()
 	sum.hasInterrupted = sum.hasInterrupted || t.wasInterrupted()
 }
@@ -77,5 +85,6 @@ func (sum *totals) attachTo(r history.Result) history.Result {
 	r.AppliedTwice = sum.appliedTwice
 	r.Checked = sum.checked
 	r.Reached = sum.reached
+	r.Survived = sum.survived
 	return r
 }

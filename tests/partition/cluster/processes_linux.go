@@ -98,7 +98,15 @@ func (b *processes) awaitListening(node int, exited <-chan struct{}) {
 	require.Eventually(b.t, listensOrExited, processTimeout, interval, "%s does not listen", history.NodeName(node))
 }
 
-func (b *processes) Kill(node int) { b.nodes[node].end(syscall.SIGKILL, killedExit) }
+func (b *processes) Kill(node int) history.Incident {
+	n := b.nodes[node]
+	if n.cmd == nil {
+		return history.NoIncident
+	}
+	n.end(syscall.SIGKILL, killedExit)
+	return history.Kill
+}
+
 func (b *processes) Stop(node int) { b.nodes[node].end(syscall.SIGTERM, cleanExit) }
 
 func (b *processes) Pause(node int, paused bool) {

@@ -31,7 +31,7 @@ func main() {
 		os.Exit(2)
 	}
 	talliesFile := flag.Arg(0)
-	fmt.Printf("Checking the core with FROM=%d\n", *firstSeed)
+	fmt.Printf("Checking Raft alone, without the rest of a node. FROM=%d repeats these runs.\n", *firstSeed)
 	err := runAll(os.Stdout, stages(*firstSeed, *hasOwnCode), talliesFile)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

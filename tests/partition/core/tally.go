@@ -32,6 +32,7 @@ func (s stage) run() (verdict.Tally, error) {
 	if err == nil {
 		tally = submitted[0] // A stage submits one tally.
 	}
+	tally.Unit = cmp.Or(s.unit, tally.Unit)
 	hasFailed := commandErr != nil
 	_, crash, _ := verdict.CutCrash(output)
 	if hasFailed && crash != "" {
@@ -42,7 +43,7 @@ func (s stage) run() (verdict.Tally, error) {
 			return tally, fmt.Errorf("%s\nThere is no verdict, because this command failed: %s: %w",
 				output, s.command, commandErr)
 		}
-		tally.Unit = "other tests of the core"
+		tally.Unit = "other tests of Raft alone"
 		tally.Add(&verdict.Finding{
 			Kind:    verdict.Different,
 			Summary: "a test expects other steps",
@@ -55,7 +56,7 @@ func (s stage) run() (verdict.Tally, error) {
 
 // addCrash adds the finding that a stage could not submit, because its process has ended.
 func (s stage) addCrash(tally *verdict.Tally, crash string) {
-	tally.Unit = cmp.Or(tally.Unit, "tests of the core") // The unit is what the verdict calls the stage's runs.
+	tally.Unit = cmp.Or(tally.Unit, "tests of Raft alone")
 	tally.HasHung = strings.HasPrefix(crash, "panic: test timed out")
 	// When a check of the simulator fails, it panics with a message that begins with the kind of finding. In an
 	// ordinary test, nothing recovers that panic.
@@ -68,7 +69,7 @@ func (s stage) addCrash(tally *verdict.Tally, crash string) {
 }
 
 // statusLine matches the lines that say only what has passed or failed, which the final verdict says too.
-var statusLine = regexp.MustCompile(`(?m)^(✓|ok\s|FAIL$|\d+ seeds, |.*Verdict: ).*\n`)
+var statusLine = regexp.MustCompile(`(?m)^(✓|ok\s|FAIL$|\d+ of \d+ seeds, |.*Verdict: ).*\n`)
 
 // run runs the command with further environment variables. It returns the output without its status lines.
 func (c command) run(variables ...string) (output string, err error) {

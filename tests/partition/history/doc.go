@@ -8,6 +8,7 @@
 //   - guarantees.go: the promises that the suite checks.
 //   - violation.go: the evidence that a guarantee was broken.
 //   - result.go: everything that a run has found.
+//   - incidents.go: what a cluster has gone through, such as kills and changes of leader.
 //   - race.go: the line of code at which a failure needs an interrupt.
 //   - verdicts.go: whether a result passes or fails.
 //   - limits.go: the limits of dbdb that a long campaign must reach.

@@ -26,6 +26,9 @@ type Result struct {
 	Reached    map[Limit]bool // the limits of dbdb that requests have run into
 	Violations []Violation    // at most one for each guarantee, and then perhaps a crash
 
+	// Survived counts the incidents of a run without a violation. It is empty for a run that has failed.
+	Survived map[Incident]int
+
 	// The report draws the next four fields on one time axis.
 	Faults  []Span   // the faults that were injected
 	Outages []Span   // the times without a healthy, connected majority
@@ -46,8 +49,8 @@ type Result struct {
 	// Hash covers all that the virtual network delivered, and when. Equal hashes show that a run has repeated exactly.
 	Hash string
 
-	// Campaign counts the runs of a campaign, and is zero for a single run. For a campaign, Checked and Reached are
-	// totals over all its runs.
+	// Campaign counts the runs of a campaign, and is zero for a single run. For a campaign, Checked, Reached and
+	// Survived are totals over all its runs.
 	Campaign verdict.Tally
 	// Violated has, for each guarantee, the gravest kind of violation in any run of the campaign.
 	Violated map[string]verdict.Kind

@@ -75,10 +75,10 @@ func (r Result) Tally() verdict.Tally {
 	if isSingleRun {
 		tally.Add(r.Finding()) // A nil finding counts as a run that has passed.
 	}
-	// The summary also counts the "seeds of the core", which run Raft alone.
-	tally.Unit = "seeds of whole nodes"
+	// The summary also counts the "simulations of Raft alone".
+	tally.Unit = "simulations of whole nodes"
 	if r.Backend == ProcessesBackend {
-		tally.Unit = "runs on processes"
+		tally.Unit = "runs on real processes"
 	}
 	return tally
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dbdb/tests/partition/cluster"
+	"dbdb/tests/partition/history"
 	"dbdb/tests/simdisk"
 )
 
@@ -105,7 +106,11 @@ func (n *Nemesis) injectDiskError(node int) (hasFailed bool) {
 	disk.FailLater(op, successesFirst, cluster.ErrInjected)
 	n.note(node, "the disk is set to fail an operation: "+op.String())
 	n.Sleep(200 * time.Millisecond)
-	return !disk.IsArmed(op)
+	hasFailed = !disk.IsArmed(op)
+	if hasFailed {
+		n.Count(history.DiskFault)
+	}
+	return hasFailed
 }
 
 func (s storm) stop(order []int) {

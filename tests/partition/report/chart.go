@@ -56,7 +56,7 @@ func (c *chart) drawLanes() {
 }
 
 // drawFaults draws a thick bar in the lane of each fault's victims. Above the lanes, a fault has the same number as in
-// the list below the chart.
+// the list above the chart.
 func (c *chart) drawFaults() {
 	const (
 		inset           = 2 // This space is above and below a bar, within its lane.

@@ -26,6 +26,8 @@ var templateFuncs = template.FuncMap{
 	"title":         history.Result.Title,
 	"name":          history.Result.Name,
 	"circumstances": history.Result.Circumstances,
+	"incidents":     func() []history.Incident { return history.Incidents },
+	"setting":       setting,
 	"chart":         drawChart,
 	"shortStack":    ShortStack,
 	"foldRepeats":   foldRepeats,

@@ -43,7 +43,7 @@ func (r Report) Failed() bool {
 // Headline is the verdict in one line. It names the gravest kind of finding, if there is one.
 func (r Report) Headline() string {
 	if r.Failed() && verdict.Gravest(r.tallies()...) == nil {
-		return "Verdict: incomplete. No check has failed, but the run has not done all that it should."
+		return verdict.Incomplete
 	}
 	return verdict.Headline(r.tallies()...)
 }
@@ -60,7 +60,7 @@ func (r Report) Verdict() string {
 // Scope says how much each backend has run, in a line each. A pass means little if it had few seeds and faults. For
 // another store than dbdb, Scope instead says what the judge cannot see.
 func (r Report) Scope() string {
-	virtual := "In virtual time, no seed of whole nodes ran.\n"
+	virtual := "In virtual time, no simulation of whole nodes ran.\n"
 	processes := "On real processes, nothing ran.\n"
 	for _, result := range r.Results {
 		switch {
@@ -72,10 +72,40 @@ func (r Report) Scope() string {
 				result.FaultKinds, result.Exercised())
 		default:
 			virtual = fmt.Sprintf("In virtual time, %s of whole nodes exercised %v guarantees.\n",
-				verdict.Count(result.Tally().Runs, "seed"), result.Exercised())
+				verdict.Count(result.Tally().Runs, "simulation"), result.Exercised())
 		}
 	}
 	return virtual + processes
+}
+
+// Findings returns the finding of every run that has failed, in the order of the stages.
+func (r Report) Findings() (findings []verdict.Finding) {
+	for _, tally := range r.tallies() {
+		findings = append(findings, tally.Findings...)
+	}
+	return findings
+}
+
+// Survivors returns the results that count what their clusters have survived, because some of their runs have passed.
+func (r Report) Survivors() []history.Result {
+	hasNoCounts := func(result history.Result) bool { return len(result.Survived) == 0 }
+	return slices.DeleteFunc(slices.Clone(r.Results), hasNoCounts)
+}
+
+// SurvivalHeading introduces the counts of the Survivors.
+func (r Report) SurvivalHeading() string {
+	if len(r.Findings()) > 0 {
+		return "the runs that passed have survived"
+	}
+	return "the cluster has survived"
+}
+
+// setting says where the nodes of a result have run.
+func setting(r history.Result) string {
+	if r.Backend == history.ProcessesBackend {
+		return "on real processes"
+	}
+	return "in virtual time"
 }
 
 // limitsOfJudge keeps the author of another store from reading too much into a pass.

@@ -202,13 +202,13 @@ func TestRunThatLeftAGuaranteeUnexercisedHasNotPassed(t *testing.T) {
 	}
 }
 
-func TestScopeCountsSeedsOfWholeNodes(t *testing.T) {
+func TestScopeCountsSimulationsOfWholeNodes(t *testing.T) {
 	campaign := history.Result{
 		Campaign: verdict.Tally{Runs: 7},
 		Checked:  map[string]int{history.Locks: 50, history.Quota: 1},
 	}
 
-	want := fmt.Sprintf("7 seeds of whole nodes exercised 2 of %d guarantees", len(history.Guarantees()))
+	want := fmt.Sprintf("7 simulations of whole nodes exercised 2 of %d guarantees", len(history.Guarantees()))
 	for _, text := range bothForms(t, campaign) {
 		assert.Contains(t, text, want)
 	}
@@ -234,5 +234,49 @@ func TestScopeNamesABackendThatDidNotRun(t *testing.T) {
 	onlyProcesses := reportOf(history.Result{Backend: history.ProcessesBackend})
 
 	assert.Contains(t, onlyVirtual.Scope(), "On real processes, nothing ran.")
-	assert.Contains(t, onlyProcesses.Scope(), "no seed of whole nodes ran.")
+	assert.Contains(t, onlyProcesses.Scope(), "no simulation of whole nodes ran.")
+}
+
+// survivor returns a run that has passed after a kill.
+func survivor() history.Result {
+	return history.Result{
+		Backend:  history.VirtualBackend,
+		Partial:  true,
+		World:    history.Setup{Nodes: 3},
+		Duration: time.Second,
+		Buckets:  history.Summarize([]history.Sample{{}}, time.Second),
+		Faults:   []history.Span{{Name: "kill of node1", Nodes: []int{0}}},
+		Survived: map[history.Incident]int{history.Kill: 17},
+	}
+}
+
+func TestSummaryCountsTheIncidentsAboveTheVerdict(t *testing.T) {
+	summary := summaryOf(reportOf(survivor()))
+
+	assert.Regexp(t, `the cluster has survived +in virtual time\nnetwork partitions +0\nkilled nodes +17\n(?s:.*)Verdict: passed`, summary)
+}
+
+func TestPageShowsTheFaultsBeforeTheGuarantees(t *testing.T) {
+	page := pageOf(t, reportOf(survivor()))
+
+	assert.Regexp(t, `(?s)killed nodes.*<td>17.*<li>kill of node1.*<svg.*linearizability`, page)
+}
+
+func TestRunThatFailedHasSurvivedNothing(t *testing.T) {
+	for _, text := range bothForms(t, staleRead()) {
+		assert.NotContains(t, text, string(history.Kill))
+	}
+}
+
+func TestPageHasTheCommandOfEveryFailingSeed(t *testing.T) {
+	campaign := staleRead()
+	for seed := range uint64(100) {
+		campaign.Campaign.Add(&verdict.Finding{Kind: verdict.Slower, Seed: seed, Rerun: fmt.Sprint("rerun -seed ", seed)})
+	}
+
+	page := pageOf(t, reportOf(campaign))
+
+	for _, found := range campaign.Campaign.Findings {
+		assert.Contains(t, page, "<code>"+found.Rerun+"</code>")
+	}
 }

@@ -13,9 +13,11 @@ import (
 // This file prints the summary with which make partition ends. The verdict is last, where the terminal leaves it in
 // view, and the evidence for it is directly above. tests/README.md has an example.
 
-// PrintSummary prints a table of the guarantees, the evidence of the gravest finding, and the verdict.
+// PrintSummary prints a table of the guarantees, a table of what the cluster has survived, the evidence of the gravest
+// finding, and the verdict.
 func (r Report) PrintSummary(out io.Writer) {
 	r.printGuarantees(out)
+	r.printSurvived(out)
 	for _, result := range r.Results {
 		printMissedLimits(out, result)
 	}
@@ -39,8 +41,7 @@ func (r Report) hasGraverInCore(kind verdict.Kind) bool {
 // printGuarantees prints a row for each guarantee, and a column for each backend. If the suite has ended early, it
 // prints only the guarantees that failed, because the others were not checked in full.
 func (r Report) printGuarantees(out io.Writer) {
-	const minWidth, tabWidth, columnGap, noFlags = 0, 0, 3, 0
-	table := tabwriter.NewWriter(out, minWidth, tabWidth, columnGap, ' ', noFlags)
+	table := newTable(out)
 	header := "guarantee"
 	for _, result := range r.Results {
 		header += "\t" + result.Title()
@@ -61,6 +62,34 @@ func (r Report) printGuarantees(out io.Writer) {
 		}
 	}
 	_ = table.Flush() // As with the other prints, a failed write has nowhere to be reported.
+}
+
+// printSurvived prints a row for each kind of incident, and a column for each backend on which a run has passed.
+func (r Report) printSurvived(out io.Writer) {
+	survivors := r.Survivors()
+	if len(survivors) == 0 {
+		return
+	}
+	table := newTable(out)
+	header := "\n" + r.SurvivalHeading()
+	for _, result := range survivors {
+		header += "\t" + setting(result)
+	}
+	fmt.Fprintln(table, header)
+	for _, incident := range history.Incidents {
+		row := string(incident)
+		for _, result := range survivors {
+			row += fmt.Sprint("\t", result.Survived[incident])
+		}
+		fmt.Fprintln(table, row)
+	}
+	_ = table.Flush()
+}
+
+// newTable returns a writer that aligns the cells of its lines. A tab ends each cell.
+func newTable(out io.Writer) *tabwriter.Writer {
+	const minWidth, tabWidth, columnGap, noFlags = 0, 0, 3, 0
+	return tabwriter.NewWriter(out, minWidth, tabWidth, columnGap, ' ', noFlags)
 }
 
 // printMissedLimits lists the limits of dbdb that no seed has reached, although there were enough seeds for the bursts

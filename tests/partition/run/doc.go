@@ -29,7 +29,8 @@
 //     statuses. goclient.go creates Go clients, and link.go disturbs their connections. outside.go has the CLI, a
 //     gateway and other clusters.
 //   - Records: record.go has operations, and violations.go has failed checks. availability.go has the outcomes of
-//     requests, and health.go has the states into which the nemesis has put the nodes.
+//     requests, and health.go has the states into which the nemesis has put the nodes. incidents.go counts what
+//     the cluster has gone through.
 //   - Checkers: progress.go, status.go, logs.go, handover.go and clienterrors.go.
 //   - Time limits: silence.go suspends them while there is no load, and stalls.go extends them on a slow machine.
 //   - Evidence for a failure: logexcerpt.go, nodestates.go and unfinished.go.

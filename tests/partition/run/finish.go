@@ -31,6 +31,9 @@ func (r *Run) Finish() history.Result {
 		v.Logs = r.logsAround(v)
 	}
 	result.PutGravestFirst()
+	if len(result.Violations) == 0 {
+		result.Survived = r.allIncidents()
+	}
 	return result
 }
 

@@ -78,7 +78,11 @@ func (e *Env) Reach(limit history.Limit) {
 
 // AddFault records a fault that has affected the given nodes from begin until now.
 func (r *Run) AddFault(name string, nodes []int, begin time.Duration) {
+	fault := history.Span{Name: name, Nodes: nodes, From: begin, To: r.Now()}
+	if r.OnFault != nil {
+		r.OnFault(fault)
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.result.Faults = append(r.result.Faults, history.Span{Name: name, Nodes: nodes, From: begin, To: r.Now()})
+	r.result.Faults = append(r.result.Faults, fault)
 }

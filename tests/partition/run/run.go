@@ -2,8 +2,6 @@ package run
 
 import (
 	"context"
-	"fmt"
-	"os"
 	"sync"
 	"testing"
 	"time"
@@ -21,6 +19,10 @@ type Run struct {
 	*Env
 	Backend cluster.Backend
 	Virtual *cluster.Virtual // the same as Backend, or nil if the run is in real time
+	// OnFault, if set, is called with each fault that has ended.
+	OnFault func(history.Span)
+
+	incidents map[history.Incident]int // what Count has recorded; guarded by mu
 }
 
 // Config describes a run.
@@ -54,7 +56,7 @@ func New(t *testing.T, backend cluster.Backend, config Config) *Run {
 	}
 	env.Ctx, env.abort = context.WithCancel(t.Context())
 	env.availability.nodes = make([]nodeAvailability, env.Size)
-	return &Run{Env: env, Backend: backend, Virtual: virtual}
+	return &Run{Env: env, Backend: backend, Virtual: virtual, incidents: map[history.Incident]int{}}
 }
 
 // Exercise runs the workloads, which are keyed by the names of their guarantees, while injectFaults runs. When
@@ -121,19 +123,4 @@ func (r *Run) Stop() {
 		cleanup()
 	}
 	r.result.Duration = max(r.Now(), time.Second) // The charts divide by the duration, so it must not be 0.
-}
-
-// PrintActivity prints the numbers of faults and operations after each interval, until the faults end. A run on real
-// processes would otherwise print nothing for minutes.
-func (r *Run) PrintActivity(interval time.Duration) {
-	for {
-		r.Sleep(interval)
-		if !r.Running() {
-			return
-		}
-		r.mu.Lock()
-		faults, operations := len(r.result.Faults), len(r.samples)
-		r.mu.Unlock()
-		fmt.Fprintf(os.Stderr, "processes: %.0f s, %d faults, %d operations\n", r.Now().Seconds(), faults, operations)
-	}
 }
