@@ -78,6 +78,6 @@ func FuzzDecodeConfiguration(f *testing.F) {
 			return asked <= config.Voters()/2
 		}
 		require.True(t, config.majority(allVoters))
-		require.False(t, config.majority(halfOfTheVoters))
+		require.False(t, config.majority(halfOfTheVoters), "half of %d voters must not be a majority", config.Voters())
 	})
 }
