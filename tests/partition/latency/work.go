@@ -1,7 +1,7 @@
 package latency
 
 // This file says how long each request would ideally take. It repeats the table of round trips and fsyncs in
-// cmd/dbdb/docs/deployment.md. bound.go adds the allowances that turn this ideal time into a bound.
+// cmd/dbdb/docs/sizing.md. bound.go adds the allowances that turn this ideal time into a bound.
 
 import "time"
 
