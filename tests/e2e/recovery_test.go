@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// This file follows recovery.md through a recovery, a restore, and the return of lost nodes.
+// This file follows recovery.md through a recovery, a restore, the return of lost nodes, and a drill.
 
 const recoveryPage = "../../cmd/dbdb/docs/recovery.md"
 
@@ -127,6 +127,18 @@ func TestMajorityReturnsWithMissedWrites(t *testing.T) {
 	o.follow(o.section("6. Let the other nodes join")...)
 
 	o.assertKeys("user/2=Grace user/3=Edsger")
+}
+
+// Only user/1 is in the backup, so the keys tell the two clusters apart.
+func TestDrillLeavesProductionAlone(t *testing.T) {
+	t.Parallel()
+	o := newOperator(t)
+
+	o.follow(o.section("Test a backup")...)
+
+	assert.Equal(t, "user/1=Ada", o.keys(o.nodeOn("8229")))
+	o.assertKeys("user/1=Ada user/2=Grace")
+	o.run("dbdb status") // It fails if production reports a split brain.
 }
 
 // The nodes have their usual command line throughout, with --peers, a cluster key and a token.
