@@ -32,6 +32,12 @@
 // replicated state never depends on a clock, on the network or on the iteration order of a Go map.
 // When a key expires, the leader decides that by its own clock and proposes an ordinary deletion.
 //
+// # Memory
+//
+// Two tables recognize retries, and each evicts its oldest item when it is full. The results of
+// keyed writes take about 13 MB. The 64 sessions take up to 2 MiB in all. A session has 1,024 slots,
+// so a follower forwards at most that many writes at once, and further writes wait at the follower.
+//
 // # Terms
 //
 //   - A command is the data of one log entry. It holds operations, which take effect together or

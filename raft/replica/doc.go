@@ -11,6 +11,11 @@
 // reply looks like a slow network, and a reply lost in a crash looks like a lossy network. Raft
 // tolerates both.
 //
+// # A hung disk
+//
+// The replies that wait for a hung disk take up to about 2 MB, and the snapshot chunks that wait for
+// it take up to 9 MiB. Beyond that they are dropped (see diskwait.go and installsnapshot.go).
+//
 // # Reading order
 //
 // Begin with four files, which complete Figure 2:
