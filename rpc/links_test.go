@@ -215,7 +215,7 @@ func TestRandomLinks(t *testing.T) {
 
 	t.Logf("%d of %d links are within %v times the ideal, and %d had a new term",
 		fast, *linkCount, maxSlowdown, newTerms)
-	// kvstore/DESIGN.md promises both bounds. A new term means that the load has caused an election.
+	// doc.go promises both bounds. A new term means that the load has caused an election.
 	percentFast := 100 * fast / *linkCount
 	assert.GreaterOrEqual(t, percentFast, 95, "95% of the links must be fast")
 	assert.LessOrEqual(t, newTerms, *linkCount/60, "at most one link in 60 may have a new term")

@@ -14,7 +14,7 @@ import (
 
 const (
 	// The load makes the leader send about uplinkBytesPerSecond to its followers, at most. With the jitter of a long
-	// path, a much greater load would look like a full link (see "The transport" in kvstore/DESIGN.md).
+	// path, a much greater load would look like a full link (see "Slow links" in rpc/doc.go).
 	uplinkBytesPerSecond = 750_000
 	// LargestValue is the largest size to pass to StartWrites. It still allows several writes a second.
 	LargestValue = 80_000
