@@ -13,19 +13,16 @@ import (
 // These tests check the keys and values that the judge's clients write.
 
 // oneServer is a network in which all nodes have the same address. The clients call no method but Addr.
-type oneServer struct {
-	cluster.Backend
-	addr string
-}
+type oneServer struct{ cluster.Backend }
 
-func (s oneServer) Addr(int) string { return s.addr }
+func (oneServer) Addr(int) string { return "store.invalid" }
 
 // writesOfARun returns the writes that a new judge sends to a store that acknowledges everything.
 func writesOfARun(t *testing.T) []operation {
 	acknowledge := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) }
-	store := httptest.NewServer(http.HandlerFunc(acknowledge))
-	defer store.Close()
-	j := newJudge(oneServer{addr: store.Listener.Addr().String()}, "store", t.TempDir())
+	store := httptest.NewTestServer(t, http.HandlerFunc(acknowledge))
+	j := newJudge(oneServer{}, "store", t.TempDir())
+	j.client = store.Client()
 	defer j.cancel()
 	const firstNode = 0
 	for round := range 100 {

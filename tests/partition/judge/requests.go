@@ -49,7 +49,7 @@ func (j *judge) write(n int, key, value string) operation {
 		body = fmt.Sprintf(`{"op": "del", "key": %q}`, key)
 	}
 	url := "http://" + j.network.Addr(n) + "/apply"
-	resp := readResponse(httpClient.Post(url, "application/json", strings.NewReader(body)))
+	resp := readResponse(j.client.Post(url, "application/json", strings.NewReader(body)))
 	isAcknowledged := 200 <= resp.status && resp.status <= 299
 	if !isAcknowledged {
 		return j.record(op, history.Unknown, " → "+resp.description)
@@ -63,7 +63,7 @@ func (j *judge) read(n int, key string) operation {
 	op.Text = "get " + key
 	sequenceBefore := j.nodes[n].killSequence.Load() // This counter changes when a kill begins or ends.
 	url := "http://" + j.network.Addr(n) + "/get?key=" + key
-	resp := readResponse(httpClient.Get(url))
+	resp := readResponse(j.client.Get(url))
 	if resp.status != http.StatusOK {
 		return j.record(op, history.Failed, " → "+resp.description)
 	}
@@ -105,8 +105,8 @@ type response struct {
 	description string // The report shows this text if the operation did not succeed.
 }
 
-// readResponse reads the body of a response, or describes why there is none. It takes the results of httpClient.Get
-// or httpClient.Post.
+// readResponse reads the body of a response, or describes why there is none. It takes the results of http.Client.Get
+// or http.Client.Post.
 func readResponse(resp *http.Response, err error) response {
 	if os.IsTimeout(err) {
 		return response{description: fmt.Sprint("no response within ", requestLimit)}
