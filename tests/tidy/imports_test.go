@@ -19,7 +19,7 @@ var layers = [][]string{
 	{"kvstore"},
 	{"httpapi"},
 	{"cmd/dbdb"},
-	{"tests", "cmd/dbdb/dbdbtest"},
+	{"tests", "cmd/dbdb/dbdbtest", "cmd/dbdb/internal/apptest"},
 	{"cmd"}, // The programs for students run on the simulator.
 }
 

@@ -1,4 +1,4 @@
-package main
+package preinstall_test
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"testing"
 
+	"dbdb/cmd/dbdb/internal/apptest"
 	"dbdb/cmd/dbdb/internal/tokens"
 	"dbdb/tests/testkit"
 
@@ -30,7 +31,7 @@ func (s service) upgrade(t *testing.T) (output string, err error) {
 		t.Skip("the package is for Debian")
 	}
 	// This shell stands for the node. It runs the script as its child, and passes on its own process ID.
-	const node = `PID=${PID:-$$} sh package/preinstall upgrade; exit $?`
+	const node = `PID=${PID:-$$} sh ./preinstall upgrade; exit $?`
 	stubs := t.TempDir()
 	systemctl := fmt.Sprintf(`#!/bin/sh
 		case $3 in
@@ -52,7 +53,7 @@ func (s service) upgrade(t *testing.T) (output string, err error) {
 const firstToken, laterToken = "4f1c9a7e4f1c9a7e", "7c41d07c41d07c41"
 
 func TestPackageRefusesToUpgradeWithALaterTokenAlone(t *testing.T) {
-	valid := writeKey(t)
+	valid := apptest.WriteKey(t)
 	invalid := testkit.TempFile(t, "my tokens", firstToken+"\n\n"+laterToken+"\n")
 	for name, s := range map[string]service{
 		"a variable":       {conf: " DBDB_TOKEN_FILE = \"" + invalid + "\"\r\n"},
@@ -72,7 +73,7 @@ func TestPackageUpgradesANodeThatReadsNoInvalidTokenFile(t *testing.T) {
 	setting := "DBDB_TOKEN_FILE=" + testkit.TempFile(t, "tokens", firstToken+"\n"+laterToken+"\n")
 	for name, s := range map[string]service{
 		"no token file": {conf: "#" + setting},
-		"a flag wins":   {conf: setting, flags: []string{"--token-file", writeKey(t)}},
+		"a flag wins":   {conf: setting, flags: []string{"--token-file", apptest.WriteKey(t)}},
 		"stopped":       {conf: setting, stopped: true},
 	} {
 		output, err := s.upgrade(t)

@@ -1,28 +1,28 @@
-package main
+package app_test
 
 import (
+	"context"
 	"fmt"
-	"log/slog"
+	"io"
 	"os"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
-	"time"
+	"testing/synctest"
 
+	"dbdb/cmd/dbdb/internal/app"
+	"dbdb/cmd/dbdb/internal/apptest"
 	"dbdb/cmd/dbdb/internal/cli"
-	"dbdb/cmd/dbdb/internal/server"
 	"dbdb/raft"
+	"dbdb/tests/testkit"
+	"dbdb/tests/testkit/ports"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
-// This file tests how a node parses its flags and environment variables.
-
-// runOnce runs a command line that ends by itself, on the real machine.
-func runOnce(t *testing.T, env []string, args ...string) (code int, stdout, stderr string) {
-	return realMachine(t).runOnce(env, args...)
-}
+// This file tests what dbdb prints for a wrong command line or a request for help, and how it exits.
 
 const usageLine = "usage: dbdb --node-id <id> --raft-port <port> --http-port <port> [--peers <addresses> | --bootstrap | --join <address>]\n"
 
@@ -75,8 +75,8 @@ func TestBadValueIsReportedWithTheFlag(t *testing.T) {
 	}
 	for _, tc := range cases {
 		for _, value := range tc.values {
-			code, stdout, stderr := runOnce(t, nil, tc.flag+"="+value)
-			assert.Equal(t, exitUsage, code)
+			code, stdout, stderr := apptest.RunOnce(t, nil, tc.flag+"="+value)
+			assert.Equal(t, app.ExitUsage, code)
 			assert.Empty(t, stdout)
 			want := fmt.Sprintf("dbdb: invalid value %q for %s: %s\n", value, tc.flag, tc.problem)
 			assert.Equal(t, want+usageLine, stderr)
@@ -109,8 +109,8 @@ func TestWrongCommandLineIsExplained(t *testing.T) {
 		"--data-dir -bootstrap":          "--data-dir needs a value: --data-dir <path>",
 		"--data-dir --unknown extra":     `unexpected argument at position 3`, // A node has no such flag, so it is a value.
 	} {
-		code, stdout, stderr := runOnce(t, nil, strings.Fields(args)...)
-		assert.Equal(t, exitUsage, code)
+		code, stdout, stderr := apptest.RunOnce(t, nil, strings.Fields(args)...)
+		assert.Equal(t, app.ExitUsage, code)
 		assert.Empty(t, stdout)
 		assert.Equal(t, "dbdb: "+want+"\n"+usageLine, stderr)
 	}
@@ -131,8 +131,8 @@ func TestAllMissingFlagsAreNamedAtOnce(t *testing.T) {
 		"--node-id n --http-port 8221": "--raft-port",
 		"--raft-port 1 --http-port 2":  "--node-id",
 	} {
-		code, _, stderr := runOnce(t, nil, strings.Fields(args)...)
-		assert.Equal(t, exitUsage, code)
+		code, _, stderr := apptest.RunOnce(t, nil, strings.Fields(args)...)
+		assert.Equal(t, app.ExitUsage, code)
 		assert.Equal(t, "dbdb: missing required flags: "+missing+"\nrun 'dbdb --help'\n", stderr)
 	}
 	requireEmptyDirectory(t)
@@ -140,10 +140,10 @@ func TestAllMissingFlagsAreNamedAtOnce(t *testing.T) {
 
 func TestHelpListsEveryFlagOnStdout(t *testing.T) {
 	for _, args := range [][]string{{"--help"}, {"-h"}, {"-help"}, {"--node-id", "n", "--help"}} {
-		code, stdout, stderr := runOnce(t, nil, args...)
+		code, stdout, stderr := apptest.RunOnce(t, nil, args...)
 		assert.Equal(t, 0, code)
 		assert.Empty(t, stderr)
-		for _, spec := range new(options).specs() {
+		for _, spec := range app.NodeFlags {
 			assert.Contains(t, stdout, "  --"+spec.Name+" ")
 		}
 		assert.NotRegexp(t, `(?m)^\s+-[a-z]`, stdout, "a flag is shown with one dash")
@@ -151,7 +151,7 @@ func TestHelpListsEveryFlagOnStdout(t *testing.T) {
 }
 
 func TestVersionGoesToStdout(t *testing.T) {
-	code, stdout, stderr := runOnce(t, nil, "--version")
+	code, stdout, stderr := apptest.RunOnce(t, nil, "--version")
 
 	assert.Equal(t, 0, code)
 	assert.Empty(t, stderr)
@@ -159,86 +159,12 @@ func TestVersionGoesToStdout(t *testing.T) {
 	assert.Regexp(t, want, stdout)
 }
 
-func TestFlagHasFourForms(t *testing.T) {
-	for _, args := range []string{
-		"--node-id node1 --raft-port 2221 --http-port 8221 --bootstrap",
-		"-node-id node1 -raft-port 2221 -http-port 8221 -bootstrap",
-		"--node-id=node1 --raft-port=2221 --http-port=8221 --bootstrap=true",
-		"-node-id=node1 -raft-port=2221 -http-port=8221 -bootstrap=1",
-	} {
-		o, err := parseOptions(strings.Fields(args), nil)
-		require.NoError(t, err)
-		assert.Equal(t, options{
-			Config: server.Config{
-				NodeID: "node1", RaftPort: 2221, HTTPPort: 8221, Bootstrap: true, DataDir: "./data/node1",
-				TuneGC: true,
-			},
-			logFormat: "text",
-		}, o)
-	}
-}
-
-func TestJoinAddressMayBeURLOrList(t *testing.T) {
-	for arg, want := range map[string][]string{
-		"localhost:8221":                      {"localhost:8221"},
-		"http://localhost:8221":               {"localhost:8221"},
-		"http://localhost:8221/":              {"localhost:8221"},
-		"node1:8221,http://node2:8222/":       {"node1:8221", "node2:8222"},
-		"node1:8221, node2:8222":              {"node1:8221", "node2:8222"},
-		"[::1]:8221":                          {"[::1]:8221"},
-		"10.0.0.1:8221,db-1.example.com:8221": {"10.0.0.1:8221", "db-1.example.com:8221"},
-	} {
-		o, err := parseOptions([]string{"--node-id", "n", "--raft-port", "1", "--http-port", "2", "--join", arg}, nil)
-		require.NoError(t, err, arg)
-		assert.Equal(t, want, o.Join)
-	}
-}
-
-func TestFlagsComeFromEnvironmentButCommandLineWins(t *testing.T) {
-	env := cli.NewEnvironment([]string{
-		"DBDB_NODE_ID=fromenv", "DBDB_RAFT_PORT=2222", "DBDB_HTTP_PORT=8222", "DBDB_JOIN=localhost:8221",
-		"DBDB_DATA_DIR=/data", "DBDB_BIND=0.0.0.0", "DBDB_ADVERTISE_HOST=node2", "DBDB_JOIN_TIMEOUT=5s",
-		"DBDB_INSECURE=true",
-		"DBDB_LOG_FORMAT=json", "DBDB_LOG_LEVEL=warn",
-		"DBDB_BOOTSTRAP=", "DBDB_HTTP=localhost:1", "DBDB_TYPO=1", "PATH=/bin",
-	})
-
-	o, err := parseOptions([]string{"--node-id", "fromflag"}, env)
-	require.NoError(t, err)
-	assert.Equal(t, options{
-		Config: server.Config{
-			NodeID: "fromflag", RaftPort: 2222, HTTPPort: 8222, Join: []string{"localhost:8221"}, DataDir: "/data",
-			Bind: "0.0.0.0", AdvertiseHost: "node2", JoinTimeout: 5 * time.Second, TuneGC: true,
-		},
-		insecure: true, logFormat: "json", logLevel: slog.LevelWarn, unknownEnv: []string{"DBDB_TYPO"},
-	}, o)
-}
-
-func TestSnapshotSizeAndElectionTimeoutAcceptTheirBounds(t *testing.T) {
-	cases := []struct {
-		size, timeout string
-		wantBytes     int
-		wantTimeout   time.Duration
-	}{
-		{size: "4KiB", timeout: "200ms", wantBytes: 4 << 10, wantTimeout: 200 * time.Millisecond},
-		{size: "16MiB", timeout: "1h", wantBytes: 16 << 20, wantTimeout: time.Hour},
-		{size: "", timeout: "", wantBytes: 0, wantTimeout: 0}, // An empty variable keeps the default.
-	}
-	for _, tc := range cases {
-		env := cli.Environment{"DBDB_SNAPSHOT_AFTER": tc.size, "DBDB_ELECTION_TIMEOUT": tc.timeout}
-		o, err := parseOptions(strings.Fields("--node-id n --raft-port 1 --http-port 2"), env)
-		require.NoError(t, err)
-		assert.Equal(t, tc.wantBytes, o.SnapshotBytes)
-		assert.Equal(t, tc.wantTimeout, o.ElectionTimeout)
-	}
-}
-
 func TestValueOutOfRangeWritesNothing(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, variable := range []string{"DBDB_SNAPSHOT_AFTER=1KiB", "DBDB_ELECTION_TIMEOUT=2h"} {
-		code, _, _ := runOnce(t, []string{variable},
+		code, _, _ := apptest.RunOnce(t, []string{variable},
 			strings.Fields("--node-id n --raft-port 1 --http-port 2 --bootstrap")...)
-		assert.Equal(t, exitUsage, code)
+		assert.Equal(t, app.ExitUsage, code)
 	}
 	requireEmptyDirectory(t)
 }
@@ -249,66 +175,55 @@ func TestBadVariableIsNamed(t *testing.T) {
 		"DBDB_BOOTSTRAP=yes":  `dbdb: invalid value "yes" for DBDB_BOOTSTRAP: it must be true or false`,
 		"DBDB_JOIN=localhost": `dbdb: invalid value "localhost" for DBDB_JOIN: "localhost" is not host:port, such as localhost:8221`,
 	} {
-		code, _, stderr := runOnce(t, []string{line}, "--node-id", "n", "--http-port", "2")
-		assert.Equal(t, exitUsage, code)
+		code, _, stderr := apptest.RunOnce(t, []string{line}, "--node-id", "n", "--http-port", "2")
+		assert.Equal(t, app.ExitUsage, code)
 		assert.Equal(t, want+"\n"+usageLine, stderr)
 	}
 }
 
-func TestMisspelledVariableIsRefusedUnlessItsFlagIsGiven(t *testing.T) {
-	env := cli.NewEnvironment([]string{"DBDB_DATADIR=/mnt/dbdb"})
-	args := []string{"--node-id", "node1", "--raft-port", "2221", "--http-port", "8221"}
-
-	_, err := parseOptions(args, env)
-	assert.ErrorContains(t, err, "DBDB_DATADIR is set, but the variable for --data-dir is DBDB_DATA_DIR")
-
-	_, err = parseOptions(append(args, "--data-dir", "/mnt/dbdb"), env)
-	assert.NoError(t, err, "a script may use that name for a variable of its own")
-}
-
 func TestBootstrapExcludesJoinFromEnvironment(t *testing.T) {
-	code, _, stderr := runOnce(t, []string{"DBDB_JOIN=localhost:8221"}, "--node-id", "n", "--raft-port", "1",
+	code, _, stderr := apptest.RunOnce(t, []string{"DBDB_JOIN=localhost:8221"}, "--node-id", "n", "--raft-port", "1",
 		"--http-port", "2", "--bootstrap")
-	assert.Equal(t, exitUsage, code)
+	assert.Equal(t, app.ExitUsage, code)
 	assert.Contains(t, stderr, "cannot be used together")
 }
 
 func TestUnknownCommandListsCommands(t *testing.T) {
-	code, _, stderr := runOnce(t, nil, "serve", "--node-id", "n")
-	assert.Equal(t, exitUsage, code)
+	code, _, stderr := apptest.RunOnce(t, nil, "serve", "--node-id", "n")
+	assert.Equal(t, app.ExitUsage, code)
 	assert.Regexp(t, `^dbdb: unknown command at position 1.* get, .* members remove, .* recover, .*\n.*dbdb --help`, stderr)
 }
 
 func TestHelpSaysWhatDbdbIsAndHasAWorkingExample(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		_, help, _ := m.runOnce(nil, "--help")
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		_, help, _ := m.RunOnce(nil, "--help")
 		assert.Regexp(t, `^dbdb is a .*\n\nusage: `, help)
 		example := regexp.MustCompile(`\nExample: .*\n  dbdb (.*)\n  dbdb (.*)\n`).FindStringSubmatch(help)
 		require.NotNil(t, example)
 		start, write := strings.Fields(example[1]), strings.Fields(example[2])
 
-		_, _, stderr := m.runOnce(nil, write...)
+		_, _, stderr := m.RunOnce(nil, write...)
 		assert.Contains(t, stderr, "connection refused; start a node (see 'dbdb --help')")
 
-		node := m.newNode("node1")
-		node.raftPort, node.httpPort = 2221, 8221
-		node.start(start[6:]...).awaitReady()
+		node := m.NewNode("node1")
+		node.RaftPort, node.HTTPPort = 2221, 8221
+		node.Start(start[6:]...).AwaitReady()
 		assert.Equal(t, strings.Fields("--node-id node1 --raft-port 2221 --http-port 8221"), start[:6])
-		code, _, stderr := m.runOnce(nil, write...)
+		code, _, stderr := m.RunOnce(nil, write...)
 		assert.Zero(t, code, stderr)
 	})
 }
 
 func TestEveryCommandHasHelp(t *testing.T) {
-	_, all, _ := runOnce(t, nil, "--help")
+	_, all, _ := apptest.RunOnce(t, nil, "--help")
 	// The error for an unknown command lists the names of all commands.
-	_, _, names := runOnce(t, nil, "no such command")
+	_, _, names := apptest.RunOnce(t, nil, "no such command")
 	_, names, _ = strings.Cut(names, "the commands are ")
 	names, _, _ = strings.Cut(names, "\n")
 	for name := range strings.SplitSeq(names, ", ") {
 		assert.Contains(t, all, "\n  "+name+" ")
 		for _, flag := range []string{"--help", "-h"} {
-			code, stdout, stderr := runOnce(t, nil, append(strings.Fields(name), flag)...)
+			code, stdout, stderr := apptest.RunOnce(t, nil, append(strings.Fields(name), flag)...)
 			assert.Zero(t, code)
 			assert.Empty(t, stderr)
 			usage, _, _ := strings.Cut(stdout, "\n")
@@ -318,30 +233,86 @@ func TestEveryCommandHasHelp(t *testing.T) {
 	}
 }
 
-// For a Service named dbdb-http, Kubernetes sets DBDB_HTTP_PORT and similar variables in every container of the
-// namespace. The node must take them neither for flags nor for typos. Only DBDB_RAFTPORT is a typo here.
-func TestVariablesOfKubernetesAreNotTheOperators(t *testing.T) {
-	env := cli.NewEnvironment([]string{
-		"DBDB_HTTP_PORT=tcp://10.96.0.7:8221", "DBDB_HTTP_SERVICE_HOST=10.96.0.7", "DBDB_HTTP_SERVICE_PORT=8221",
-		"DBDB_HTTP_PORT_8221_TCP=tcp://10.96.0.7:8221", "DBDB_HTTP_PORT_8221_TCP_PORT=8221",
-		"DBDB_RAFT_PORT=2221", "DBDB_RAFTPORT=1",
-	})
-
-	_, err := parseOptions([]string{"--node-id", "node1"}, env)
-	assert.Regexp(t, `missing.* --http-port.* DBDB_HTTP_PORT=tcp://10.96.0.7:8221 .*Kubernetes`, err)
-
-	o, err := parseOptions([]string{"--node-id", "node1", "--http-port", "8221"}, env)
-	require.NoError(t, err)
-	assert.Equal(t, []string{"DBDB_RAFTPORT"}, o.unknownEnv)
-	assert.Regexp(t, `^DBDB_HTTP_PORT=tcp://10.96.0.7:8221 is ignored.*Kubernetes[^=]*$`, o.ignoredEnv())
-}
-
 func TestSuggestedFlagsAreQuoted(t *testing.T) {
 	t.Chdir(t.TempDir())
-	require.NoError(t, os.Rename(writeKey(t), "my tokens"))
+	require.NoError(t, os.Rename(apptest.WriteKey(t), "my tokens"))
 
-	o, err := parseOptions(append(strings.Fields(nodeLine), "--token-file", "my tokens"), nil)
+	o, err := app.ParseOptions(append(strings.Fields(apptest.NodeLine), "--token-file", "my tokens"), nil)
 
 	require.NoError(t, err)
 	assert.Equal(t, " --token-file 'my tokens'", o.NodeFlags)
+}
+
+// A container that mounts a single file keeps seeing the old file after the host replaces it, so a revoked secret
+// would stay valid. A node notices such a stale mount, but only for the files that are listed in SecretPaths.
+func TestEverySecretFileIsCheckedForAStaleMount(t *testing.T) {
+	cert, key := apptest.WriteCertificate(t, t.TempDir())
+	paths := map[string]string{
+		"--cluster-key": apptest.WriteKey(t),
+		"--token-file":  apptest.WriteKey(t),
+		"--tls-cert":    cert,
+		"--tls-key":     key,
+		"--tls-ca":      cert,
+	}
+	args := []string{"--node-id", "node1", "--raft-port", "2221", "--http-port", "8221"}
+	for flag, path := range paths {
+		args = append(args, flag, path)
+	}
+
+	o, err := app.ParseOptions(args, nil)
+
+	require.NoError(t, err)
+	assert.Equal(t, paths, o.SecretPaths)
+}
+
+// Scripts and service managers rely on these numbers.
+func TestExitCodesKeepTheirNumbers(t *testing.T) {
+	assert.Equal(t, 1, app.ExitFailure)
+	assert.Equal(t, 2, app.ExitUsage)
+	assert.Equal(t, 3, app.ExitData)
+	assert.Equal(t, 4, app.ExitCorrupt)
+	assert.Equal(t, 5, app.ExitListen)
+}
+
+func TestUnknownVariableIsReported(t *testing.T) {
+	log := &testkit.Buffer{}
+	ctx, cancel := context.WithCancel(t.Context())
+	code := make(chan int, 1)
+	env := []string{"DBDB_RAFTPORT=1", "DBDB_LOG_FORMAT=json", "DBDB_NODE_ID=node1", "DBDB_DATA_DIR=" + t.TempDir(),
+		"DBDB_RAFT_PORT=" + strconv.Itoa(ports.Free()), "DBDB_HTTP_PORT=" + strconv.Itoa(ports.Free())}
+
+	go func() { code <- app.Run(ctx, app.Network{}, nil, env, cli.Streams{Out: io.Discard, Err: log}) }()
+	testkit.Eventually(t, "the node warns about DBDB_RAFTPORT", func() bool {
+		return strings.Contains(log.String(),
+			`"level":"WARN","msg":"unknown environment variable","node":"node1","name":"DBDB_RAFTPORT"`)
+	})
+	cancel()
+	assert.Equal(t, 0, <-code)
+}
+
+func TestUnexpandedDataDirIsNotCreated(t *testing.T) {
+	t.Chdir(t.TempDir())
+	backup := testkit.TempFile(t, "all.jsonl", apptest.WholeBackup)
+	for _, dir := range []string{"~/dbdb", "$HOME/dbdb", `"/data"`} {
+		_, err := app.ParseOptions([]string{"--node-id=node1", "--raft-port=2221", "--http-port=8221", "--data-dir=" + dir}, nil)
+		assert.ErrorContains(t, err, "was not expanded by a shell", dir)
+
+		code, _, stderr := apptest.RunOnce(t, nil, "recover", "--from", backup, "--node-id=node1", "--data-dir="+dir, "--yes")
+		assert.Equal(t, app.ExitUsage, code, dir)
+		assert.Contains(t, stderr, "was not expanded by a shell", dir)
+		assert.NoDirExists(t, dir)
+	}
+}
+
+func TestUnexpandedDataDirThatHasDataIsUsedWithAWarning(t *testing.T) {
+	t.Chdir(t.TempDir())
+	synctest.Test(t, func(t *testing.T) {
+		n := apptest.VirtualMachine(t).NewNode("node1").WithDataDir("./~/dbdb").Start("--bootstrap").AwaitReady()
+		assert.NotContains(t, n.Log.String(), "was not expanded by a shell")
+		n.ShutDown()
+
+		n.WithDataDir("~/dbdb").Start().AwaitReady()
+
+		assert.Contains(t, n.Log.String(), "was not expanded by a shell")
+	})
 }

@@ -1,4 +1,7 @@
-package main
+// Package apptest runs command lines of dbdb inside a test, usually on a simulated machine in virtual time. It serves the
+// tests of what an operator does with flags and files, and of what dbdb prints. A test that needs faults of the network
+// between the nodes uses package dbdbtest instead.
+package apptest
 
 import (
 	"context"
@@ -10,6 +13,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"dbdb/cmd/dbdb/internal/app"
 	"dbdb/cmd/dbdb/internal/cli"
 	"dbdb/cmd/dbdb/internal/httpclient"
 	"dbdb/tests/simnet"
@@ -19,65 +23,65 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// machine is where a test runs its command lines: the real machine, or a simulated one in virtual time.
-type machine struct {
-	network
-	t        *testing.T
+// Machine is where a test runs its command lines: the real machine, or a simulated one in virtual time.
+type Machine struct {
+	app.Network
+	T        *testing.T
 	isReal   bool
-	freePort func() int
-	client   httpclient.Client // for the test's own requests
+	FreePort func() int
+	Client   httpclient.Client // for the test's own requests
 }
 
-// realMachine returns a machine with real sockets.
-func realMachine(t *testing.T) *machine {
+// RealMachine returns a machine with real sockets.
+func RealMachine(t *testing.T) *Machine {
 	listen := func(addr string) (net.Listener, error) { return net.Listen("tcp", addr) }
-	return &machine{t: t, network: network{listen, httpclient.Dial}, freePort: ports.Free, isReal: true}
+	return &Machine{T: t, Network: app.Network{Listen: listen, Dial: httpclient.Dial}, FreePort: ports.Free, isReal: true}
 }
 
-// inVirtualTime runs a test on a simulated machine, in parallel with other tests.
-func inVirtualTime(t *testing.T, test func(*testing.T, *machine)) {
+// InVirtualTime runs a test on a simulated machine, in parallel with other tests.
+func InVirtualTime(t *testing.T, test func(*testing.T, *Machine)) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) { test(t, virtualMachine(t)) })
+	synctest.Test(t, func(t *testing.T) { test(t, VirtualMachine(t)) })
 }
 
-// otherHost is a second address of a virtual machine, to which a node can move.
-var otherHost = simnet.Host(2)
+// OtherHost is a second address of a virtual machine, to which a node can move.
+var OtherHost = simnet.Host(2)
 
-// virtualMachine returns a machine whose network is in memory. Call it inside synctest.Test.
-func virtualMachine(t *testing.T) *machine {
+// VirtualMachine returns a machine whose network is in memory. Call it inside synctest.Test.
+func VirtualMachine(t *testing.T) *Machine {
 	simulated := testkit.NewNetwork(t)
 	process := simulated.Start(simnet.Host(1))
-	m := &machine{t: t}
-	m.listen = func(addr string) (net.Listener, error) {
-		if strings.HasPrefix(addr, otherHost.String()+":") {
-			return simulated.Start(otherHost).Listen(addr)
+	m := &Machine{T: t}
+	m.Listen = func(addr string) (net.Listener, error) {
+		if strings.HasPrefix(addr, OtherHost.String()+":") {
+			return simulated.Start(OtherHost).Listen(addr)
 		}
-		return process.Listen(resolve(addr))
+		return process.Listen(Resolve(addr))
 	}
-	m.dial = func(ctx context.Context, addr string) (net.Conn, error) { return process.Dial(ctx, resolve(addr)) }
-	m.client = m.client.WithDial(m.dial)
+	m.Dial = func(ctx context.Context, addr string) (net.Conn, error) { return process.Dial(ctx, Resolve(addr)) }
+	m.Client = m.Client.WithDial(m.Dial)
 	lastPort := 10_000
-	m.freePort = func() int {
+	m.FreePort = func() int {
 		lastPort++
 		return lastPort
 	}
 	return m
 }
 
-// unableToReach returns the same machine, for a process whose connections to these addresses are refused.
-func (m *machine) unableToReach(addrs ...string) *machine {
+// UnableToReach returns the same machine, for a process whose connections to these addresses are refused.
+func (m *Machine) UnableToReach(addrs ...string) *Machine {
 	limited := *m
-	limited.dial = func(ctx context.Context, addr string) (net.Conn, error) {
+	limited.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 		if slices.Contains(addrs, addr) {
 			return nil, syscall.ECONNREFUSED
 		}
-		return m.dial(ctx, addr)
+		return m.Dial(ctx, addr)
 	}
 	return &limited
 }
 
-// resolve replaces the names that a machine has for itself with the address of the simulated host.
-func resolve(addr string) string {
+// Resolve replaces the names that a machine has for itself with the address of the simulated host.
+func Resolve(addr string) string {
 	host, port, _ := net.SplitHostPort(addr)
 	switch host {
 	case "localhost", "127.0.0.1", "0.0.0.0":
@@ -86,45 +90,55 @@ func resolve(addr string) string {
 	return addr
 }
 
-// run executes a command line and returns its exit code. On the real machine, the program uses its default network,
+// Run executes a command line and returns its exit code. On the real machine, the program uses its default network,
 // as it does in main.
-func (m *machine) run(ctx context.Context, args, env []string, s cli.Streams) int {
+func (m *Machine) Run(ctx context.Context, args, env []string, s cli.Streams) int {
 	if m.isReal {
-		return run(ctx, network{}, args, env, s)
+		return app.Run(ctx, app.Network{}, args, env, s)
 	}
-	return run(ctx, m.network, args, env, s)
+	return app.Run(ctx, m.Network, args, env, s)
 }
 
-// runOnce runs a command line that ends by itself.
-func (m *machine) runOnce(env []string, args ...string) (code int, stdout, stderr string) {
+// RunOnce runs a command line that ends by itself.
+func (m *Machine) RunOnce(env []string, args ...string) (code int, stdout, stderr string) {
 	var out, errs strings.Builder
-	code = m.run(m.t.Context(), args, env, cli.Streams{In: strings.NewReader(""), Out: &out, Err: &errs})
+	code = m.Run(m.T.Context(), args, env, cli.Streams{In: strings.NewReader(""), Out: &out, Err: &errs})
 	return code, out.String(), errs.String()
 }
 
-func (m *machine) freeAddr() string { return hostPort("localhost", m.freePort()) }
+// FreeAddr returns an address at which nothing listens.
+func (m *Machine) FreeAddr() string { return HostPort("localhost", m.FreePort()) }
 
-// frozenAddr returns the address of a process that accepts connections, but never responds.
-func (m *machine) frozenAddr() string {
-	addr := m.freeAddr()
-	l, err := m.listen(addr)
-	require.NoError(m.t, err)
-	m.t.Cleanup(func() { l.Close() })
+// FrozenAddr returns the address of a process that accepts connections, but never responds.
+func (m *Machine) FrozenAddr() string {
+	addr := m.FreeAddr()
+	l, err := m.Listen(addr)
+	require.NoError(m.T, err)
+	m.T.Cleanup(func() { l.Close() })
 	return addr
 }
 
-// serve runs a stub in the place of a node, until the caller closes it.
-func (m *machine) serve(addr string, handler http.HandlerFunc) *http.Server {
-	l, err := m.listen(addr)
-	require.NoError(m.t, err)
+// Serve runs a stub in the place of a node, until the caller closes it.
+func (m *Machine) Serve(addr string, handler http.HandlerFunc) *http.Server {
+	l, err := m.Listen(addr)
+	require.NoError(m.T, err)
 	stub := &http.Server{Handler: handler}
 	go stub.Serve(l)
 	return stub
 }
 
-func (m *machine) connect(addr string) net.Conn {
-	conn, err := m.dial(m.t.Context(), addr)
-	require.NoError(m.t, err)
-	m.t.Cleanup(func() { conn.Close() })
+// Connect opens a connection that lasts until the end of the test.
+func (m *Machine) Connect(addr string) net.Conn {
+	conn, err := m.Dial(m.T.Context(), addr)
+	require.NoError(m.T, err)
+	m.T.Cleanup(func() { conn.Close() })
 	return conn
 }
+
+// RunOnce runs a command line that ends by itself, on the real machine.
+func RunOnce(t *testing.T, env []string, args ...string) (code int, stdout, stderr string) {
+	return RealMachine(t).RunOnce(env, args...)
+}
+
+// NodeLine is a valid command line for a node, until a test adds a flag.
+const NodeLine = "--node-id n --raft-port 2221 --http-port 8221"

@@ -1,4 +1,4 @@
-package main
+package apptest
 
 import (
 	"context"
@@ -26,113 +26,108 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// testNode is a node that runs inside the test, with a command line of its own.
-type testNode struct {
-	t                  *testing.T
-	machine            *machine
-	name               string
-	dir                string // the value of --data-dir; "" omits the flag
-	raftPort, httpPort int
-	log                *testkit.Buffer
-	stop               context.CancelFunc
-	code               chan int
+// Node is a node that runs inside the test, with a command line of its own.
+type Node struct {
+	T                  *testing.T
+	Machine            *Machine
+	Name               string
+	Dir                string // the value of --data-dir; "" omits the flag
+	RaftPort, HTTPPort int
+	Log                *testkit.Buffer
+	Stop               context.CancelFunc
+	Code               chan int
 }
 
-// newNode assigns ports and a data directory to a node, but does not start it.
-func (m *machine) newNode(name string) *testNode {
-	dir := filepath.Join(m.t.TempDir(), name)
-	return &testNode{t: m.t, machine: m, name: name, dir: dir, raftPort: m.freePort(), httpPort: m.freePort()}
+// NewNode assigns ports and a data directory to a node, but does not start it.
+func (m *Machine) NewNode(name string) *Node {
+	dir := filepath.Join(m.T.TempDir(), name)
+	return &Node{T: m.T, Machine: m, Name: name, Dir: dir, RaftPort: m.FreePort(), HTTPPort: m.FreePort()}
 }
 
-// withDataDir gives the node another data directory.
-func (n *testNode) withDataDir(dir string) *testNode {
-	n.dir = dir
+// WithDataDir gives the node another data directory.
+func (n *Node) WithDataDir(dir string) *Node {
+	n.Dir = dir
 	return n
 }
 
-// clone returns a stopped node with a copy of the data, on other ports.
-func (n *testNode) clone() *testNode {
-	clone := n.machine.newNode(n.name)
-	require.NoError(n.t, os.CopyFS(clone.dir, os.DirFS(n.dir)))
+// Clone returns a stopped node with a copy of the data, on other ports.
+func (n *Node) Clone() *Node {
+	clone := n.Machine.NewNode(n.Name)
+	require.NoError(n.T, os.CopyFS(clone.Dir, os.DirFS(n.Dir)))
 	return clone
 }
 
-// withData opens the data directory of a stopped node.
-func (n *testNode) withData(use func(*wal.Dir) error) {
-	dir, err := wal.Open(wal.OS{}, n.dir, wal.Options{Node: n.name})
-	require.NoError(n.t, err)
-	require.NoError(n.t, errors.Join(use(dir), dir.Close()))
+// WithData opens the data directory of a stopped node.
+func (n *Node) WithData(use func(*wal.Dir) error) {
+	dir, err := wal.Open(wal.OS{}, n.Dir, wal.Options{Node: n.Name})
+	require.NoError(n.T, err)
+	require.NoError(n.T, errors.Join(use(dir), dir.Close()))
 }
 
-// newPair starts a cluster of two voters.
-func (m *machine) newPair(bootstrapFlags ...string) (node1, node2 *testNode) {
-	node1 = m.newNode("node1").start(append(bootstrapFlags, "--bootstrap")...).awaitReady()
-	node2 = m.newNode("node2").start("--join", node1.addr()).awaitReady()
-	testkit.Eventually(m.t, "two voters", func() bool { return node1.voters() == 2 })
-	return node1, node2
-}
+// HostPort joins a host and a port into an address.
+func HostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
 
-func hostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
+// Addr is the address of the node's HTTP port.
+func (n *Node) Addr() string { return HostPort("localhost", n.HTTPPort) }
 
-func (n *testNode) addr() string { return hostPort("localhost", n.httpPort) }
+// RaftAddr is the address of the node's Raft port.
+func (n *Node) RaftAddr() string { return HostPort("localhost", n.RaftPort) }
 
-func (n *testNode) raftAddr() string { return hostPort("localhost", n.raftPort) }
+// MovedFlag confirms that a node has moved away from the present address of n.
+func (n *Node) MovedFlag() string { return "--moved-from=" + n.RaftAddr() }
 
-// movedFlag confirms that a node has moved away from the present address of n.
-func (n *testNode) movedFlag() string { return "--moved-from=" + n.raftAddr() }
-
-// start runs the node; it is stopped at the end of the test.
-func (n *testNode) start(args ...string) *testNode {
+// Start runs the node; it is stopped at the end of the test.
+func (n *Node) Start(args ...string) *Node {
 	required := []string{
-		"--node-id", n.name, "--raft-port", strconv.Itoa(n.raftPort), "--http-port", strconv.Itoa(n.httpPort),
+		"--node-id", n.Name, "--raft-port", strconv.Itoa(n.RaftPort), "--http-port", strconv.Itoa(n.HTTPPort),
 	}
 	args = append(required, args...)
-	if n.dir != "" {
-		args = append(args, "--data-dir", n.dir)
+	if n.Dir != "" {
+		args = append(args, "--data-dir", n.Dir)
 	}
-	ctx, cancel := context.WithCancel(n.t.Context())
+	ctx, cancel := context.WithCancel(n.T.Context())
 	log := &testkit.Buffer{}
 	code := make(chan int, 1)
-	n.log, n.stop, n.code = log, cancel, code
+	n.Log, n.Stop, n.Code = log, cancel, code
 	var running sync.WaitGroup
 	env := []string{"DBDB_INSECURE=true"} // Many tests bind to other addresses than loopback.
-	running.Go(func() { code <- n.machine.run(ctx, args, env, cli.Streams{Out: io.Discard, Err: log}) })
-	n.t.Cleanup(func() {
+	running.Go(func() { code <- n.Machine.Run(ctx, args, env, cli.Streams{Out: io.Discard, Err: log}) })
+	n.T.Cleanup(func() {
 		running.Wait() // The node must exit before its directory is removed.
-		if n.t.Failed() {
-			n.t.Logf("log of %s:\n%s", n.name, log)
+		if n.T.Failed() {
+			n.T.Logf("log of %s:\n%s", n.Name, log)
 		}
 	})
 	return n
 }
 
-// awaitExit waits until the node exits, and returns its exit code.
-func (n *testNode) awaitExit() int {
-	n.t.Helper()
-	testkit.Eventually(n.t, n.name+" ends", func() bool { return len(n.code) > 0 })
-	return <-n.code
+// AwaitExit waits until the node exits, and returns its exit code.
+func (n *Node) AwaitExit() int {
+	n.T.Helper()
+	testkit.Eventually(n.T, n.Name+" ends", func() bool { return len(n.Code) > 0 })
+	return <-n.Code
 }
 
-// awaitFailure waits until the node exits, and checks its exit code and the last line of its log.
-func (n *testNode) awaitFailure(code int, format string, args ...any) {
-	n.t.Helper()
-	assert.Equal(n.t, code, n.awaitExit())
-	lines := strings.Split(n.log.String(), "\n")
-	assert.Equal(n.t, "dbdb: "+fmt.Sprintf(format, args...), lines[len(lines)-2])
+// AwaitFailure waits until the node exits, and checks its exit code and the last line of its log.
+func (n *Node) AwaitFailure(code int, format string, args ...any) {
+	n.T.Helper()
+	assert.Equal(n.T, code, n.AwaitExit())
+	lines := strings.Split(n.Log.String(), "\n")
+	assert.Equal(n.T, "dbdb: "+fmt.Sprintf(format, args...), lines[len(lines)-2])
 }
 
-// shutDown stops the node as SIGTERM does.
-func (n *testNode) shutDown() {
-	n.t.Helper()
-	n.stop()
-	require.Equal(n.t, 0, n.awaitExit())
+// ShutDown stops the node as SIGTERM does.
+func (n *Node) ShutDown() {
+	n.T.Helper()
+	n.Stop()
+	require.Equal(n.T, 0, n.AwaitExit())
 }
 
-// awaitReady waits until /readyz succeeds.
-func (n *testNode) awaitReady() *testNode {
-	n.t.Helper()
-	testkit.Eventually(n.t, n.name+" is ready", func() bool {
-		status, body := n.call("GET", "/readyz", "")
+// AwaitReady waits until /readyz succeeds.
+func (n *Node) AwaitReady() *Node {
+	n.T.Helper()
+	testkit.Eventually(n.T, n.Name+" is ready", func() bool {
+		status, body := n.Call("GET", "/readyz", "")
 		if strings.Contains(body, " listens for ") {
 			time.Sleep(100 * time.Millisecond) // Hundreds of polls in those 2 s would only cost CPU.
 		}
@@ -141,41 +136,43 @@ func (n *testNode) awaitReady() *testNode {
 	return n
 }
 
-// awaitLog waits until the node's log contains the text.
-func (n *testNode) awaitLog(line string) {
-	n.t.Helper()
-	testkit.Eventually(n.t, fmt.Sprintf("%s logs %q", n.name, line), func() bool {
-		return strings.Contains(n.log.String(), line)
+// AwaitLog waits until the node's log contains the text.
+func (n *Node) AwaitLog(line string) {
+	n.T.Helper()
+	testkit.Eventually(n.T, fmt.Sprintf("%s logs %q", n.Name, line), func() bool {
+		return strings.Contains(n.Log.String(), line)
 	})
 }
 
-// call sends a request to the node. The status is 0 if there was no response.
-func (n *testNode) call(method, path, body string) (status int, answer string) {
+// Call sends a request to the node. The status is 0 if there was no response.
+func (n *Node) Call(method, path, body string) (status int, answer string) {
 	request := client.Request{Method: method, Path: path, Body: []byte(body)}
-	resp, err := n.machine.client.Send(n.t.Context(), n.addr(), request)
+	resp, err := n.Machine.Client.Send(n.T.Context(), n.Addr(), request)
 	if err != nil {
 		return 0, ""
 	}
 	return resp.Status, string(resp.Body)
 }
 
-// remove runs dbdb members remove at n. It retries until the member is gone, because n may not have a quorum yet.
-func (n *testNode) remove(name string) {
-	n.t.Helper()
-	testkit.Eventually(n.t, name+" is removed", func() bool {
-		code, _, stderr := n.machine.runOnce(nil, "members", "remove", name, "--http", n.addr())
+// Remove runs dbdb members remove at n. It retries until the member is gone, because n may not have a quorum yet.
+func (n *Node) Remove(name string) {
+	n.T.Helper()
+	testkit.Eventually(n.T, name+" is removed", func() bool {
+		code, _, stderr := n.Machine.RunOnce(nil, "members", "remove", name, "--http", n.Addr())
 		return code == 0 || strings.HasPrefix(stderr, "dbdb: unknown member ")
 	})
 }
 
-func (n *testNode) status() (s api.StatusReply) {
-	_, body := n.call("GET", "/v1/status", "")
-	require.NoError(n.t, json.Unmarshal([]byte(body), &s), body)
+// Status requires the node to respond to GET /v1/status.
+func (n *Node) Status() (s api.StatusReply) {
+	_, body := n.Call("GET", "/v1/status", "")
+	require.NoError(n.T, json.Unmarshal([]byte(body), &s), body)
 	return s
 }
 
-func (n *testNode) voters() (voters int) {
-	for _, m := range n.status().Members {
+// Voters counts the voters in the configuration that the node has.
+func (n *Node) Voters() (voters int) {
+	for _, m := range n.Status().Members {
 		if m.Role == "voter" {
 			voters++
 		}
@@ -183,14 +180,33 @@ func (n *testNode) voters() (voters int) {
 	return voters
 }
 
-// checkServing sets the key x to the first node's name, through that node, and checks that every node returns the
-// value.
-func checkServing(t *testing.T, nodes ...*testNode) {
-	t.Helper()
-	status, answer := nodes[0].call("POST", "/apply", `{"op":"set","key":"x","value":"`+nodes[0].name+`"}`)
-	require.Equal(t, http.StatusOK, status, answer)
-	for _, n := range nodes {
-		_, answer := n.call("GET", "/get?key=x", "")
-		assert.Equal(t, "{\"data\":\""+nodes[0].name+"\"}\n", answer)
-	}
+// AwaitSummary returns the first line of dbdb status, once that line contains the text.
+func (n *Node) AwaitSummary(text string) (summary string) {
+	n.T.Helper()
+	testkit.Eventually(n.T, fmt.Sprintf("the status of %s says %q", n.Name, text), func() bool {
+		summary, _, _ = strings.Cut(n.Machine.StatusAt(n), "\n")
+		return strings.Contains(summary, text)
+	})
+	return summary
+}
+
+// StatusAt returns what dbdb status prints when it asks n.
+func (m *Machine) StatusAt(n *Node) string {
+	_, stdout, _ := m.RunOnce(nil, "status", "--http", n.Addr())
+	return stdout
+}
+
+// Identity reads the identity in the data directory of a stopped node.
+func (n *Node) Identity() wal.Identity {
+	dir, err := wal.Open(wal.OS{}, n.Dir, wal.Options{Node: n.Name})
+	require.NoError(n.T, err)
+	defer dir.Close()
+	return dir.Identity()
+}
+
+// OutputOf runs a client command at the node, and requires it to succeed.
+func (n *Node) OutputOf(args ...string) string {
+	code, stdout, stderr := n.Machine.RunOnce(nil, append(args, "--http", n.Addr())...)
+	require.Zero(n.T, code, stderr)
+	return stdout
 }

@@ -1,4 +1,4 @@
-package server
+package recovery
 
 import (
 	"cmp"
@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"dbdb/cmd/dbdb/internal/replay"
+	"dbdb/cmd/dbdb/internal/server"
 	"dbdb/kvstore/api"
 	"dbdb/kvstore/usertext"
 )
@@ -13,9 +15,9 @@ import (
 // This file has what dbdb recover tells the operator. The command sees only one node's log, so it never chooses a
 // survivor, and never advises deleting data.
 
-// RecoverHelp has the commands of the manual's recovery.md, and each step that prevents a loss. Every message about a
+// Help has the commands of the manual's recovery.md, and each step that prevents a loss. Every message about a
 // lost quorum leads here.
-const RecoverHelp = `Recover only if a majority of the voters are lost for good. If they are only
+const Help = `Recover only if a majority of the voters are lost for good. If they are only
 stopped or cut off, bring them back instead. Delete no data directory, but set it
 aside: give it an unused name.
 
@@ -56,13 +58,13 @@ func (r *recovery) printPlan() {
 			dropped = append(dropped, fmt.Sprintf("%s (%v, %s)", m.Name(), m.Role, m.RaftAddr))
 		}
 	}
-	last, term := lastEntry(r.state)
+	last, term := replay.LastEntry(r.state)
 	fmt.Fprintf(r.Out, "%s (%s) becomes the only voter of a new cluster, with the data in %s.\n", r.self.Name(), role, usertext.Escape(r.DataDir))
 	fmt.Fprintf(r.Out, "  old cluster:     %s\n", api.ShortCluster(r.cluster))
 	fmt.Fprintf(r.Out, "  last log entry:  index %d, term %d\n", last, term)
 	fmt.Fprintf(r.Out, "  dropped members: %s\n", cmp.Or(strings.Join(dropped, ", "), "none"))
 	for _, st := range r.responders {
-		fmt.Fprintf(r.Out, "  running:         %s at %s, in %s\n", st.Name, st.addr, r.describeCluster(st))
+		fmt.Fprintf(r.Out, "  running:         %s at %s, in %s\n", st.Name, st.Addr, r.describeCluster(st))
 	}
 	fmt.Fprintf(r.Out, "Acknowledged writes that are missing from %s's log are lost, unless you import them later.\n", r.self.Name())
 	fmt.Fprintf(r.Out, "Unacknowledged writes in %s's log may become committed.\n", r.self.Name())
@@ -83,7 +85,7 @@ func (r *recovery) printRemoval() {
 }
 
 // describeCluster names the cluster of a responder.
-func (r *recovery) describeCluster(st responder) string {
+func (r *recovery) describeCluster(st server.Responder) string {
 	switch {
 	case st.Cluster == "":
 		return "no cluster"
@@ -97,7 +99,7 @@ func (r *recovery) describeCluster(st responder) string {
 
 // warnings returns the reasons to doubt that this node has the best copy of the data.
 func (r *recovery) warnings() (warnings []string) {
-	isForeign := func(st responder) bool { return st.Cluster != "" && st.Cluster != r.cluster }
+	isForeign := func(st server.Responder) bool { return st.Cluster != "" && st.Cluster != r.cluster }
 	if slices.ContainsFunc(r.responders, isForeign) {
 		warnings = append(warnings, fmt.Sprintf("another cluster runs at the members' addresses. "+
 			"It may be a restore, a recovery or an accident, and may have writes that %s lacks. "+
@@ -125,7 +127,7 @@ func (r *recovery) printNextSteps(id string) {
 	fmt.Fprintf(r.Out, nextSteps, r.self.Name())
 }
 
-// nextSteps are the rest of RecoverHelp, with its numbers. They take the name of the recovered or restored node.
+// nextSteps are the rest of Help, with its numbers. They take the name of the recovered or restored node.
 const nextSteps = `Keep the lost nodes from starting again. These steps of "dbdb help recover" remain:
 4. Start %[1]s with its usual command line.
 5. Compare it with your last backup and with each other node's data, and import the writes that it lacks.

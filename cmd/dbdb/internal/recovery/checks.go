@@ -1,4 +1,4 @@
-package server
+package recovery
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dbdb/cmd/dbdb/internal/cli"
+	"dbdb/cmd/dbdb/internal/server"
 	"dbdb/kvstore/hostport"
 	"dbdb/kvstore/usertext"
 	"dbdb/raft"
@@ -26,11 +27,11 @@ const survivorTimeout = 3 * time.Second
 func (r *recovery) checkQuorumLost(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, survivorTimeout)
 	defer cancel()
-	r.responders, err = prober{r.Client}.survey(ctx, r.before)
+	r.responders, err = server.Survey(ctx, r.Client, r.before)
 	r.cluster = r.oldCluster()
-	isTwin := func(st responder) bool { return st.ID == string(r.self.ID) }
+	isTwin := func(st server.Responder) bool { return st.ID == string(r.self.ID) }
 	if slices.ContainsFunc(r.survivors(), isTwin) {
-		return r.refusal("it is running, so this directory is a copy", "Do not start the copy: "+copyAdvice(r.DataDir))
+		return r.refusal("it is running, so this directory is a copy", "Do not start the copy: "+server.CopyAdvice(r.DataDir))
 	}
 	if witness, found := r.leaderWitness(); found {
 		return r.refusalBesideLeader(witness)
@@ -77,7 +78,7 @@ func (r *recovery) checkFirstRecovery() error {
 		_, wasMember := r.before.Member(raft.NodeID(st.ID))
 		hasLeft := st.Cluster != "" && st.Cluster != r.cluster
 		if wasMember && hasLeft {
-			return r.refusal(fmt.Sprintf("%s has already been recovered, and runs at %s", st.Name, st.addr),
+			return r.refusal(fmt.Sprintf("%s has already been recovered, and runs at %s", st.Name, st.Addr),
 				`Recover only one survivor, and go on with step 5 of "dbdb help recover". `+
 					"If that recovery was interrupted, or you want to give it up, stop its nodes first")
 		}
@@ -86,13 +87,13 @@ func (r *recovery) checkFirstRecovery() error {
 }
 
 // survivors returns the responders of the old cluster. They may have joined after this node's last log entry.
-func (r *recovery) survivors() []responder {
-	return slices.DeleteFunc(slices.Clone(r.responders), func(st responder) bool { return st.Cluster != r.cluster })
+func (r *recovery) survivors() []server.Responder {
+	return slices.DeleteFunc(slices.Clone(r.responders), func(st server.Responder) bool { return st.Cluster != r.cluster })
 }
 
 // leaderWitness returns a survivor that knows a working leader. It prefers the leader itself, whose configuration is
 // the newest.
-func (r *recovery) leaderWitness() (witness responder, found bool) {
+func (r *recovery) leaderWitness() (witness server.Responder, found bool) {
 	for _, st := range r.survivors() {
 		if st.Leader == st.Name {
 			return st, true
@@ -105,17 +106,17 @@ func (r *recovery) leaderWitness() (witness responder, found bool) {
 }
 
 // refusalBesideLeader tells the operator how this node can return to the cluster that the witness belongs to.
-func (r *recovery) refusalBesideLeader(witness responder) error {
+func (r *recovery) refusalBesideLeader(witness server.Responder) error {
 	reason := fmt.Sprintf("its cluster is available, and %s leads it", witness.Leader)
-	if witness.lists(r.self.ID) {
+	if witness.Lists(r.self.ID) {
 		return r.refusal(reason, r.startAdvice())
 	}
 	return r.refusal(fmt.Sprintf("%s. %s does not list this node as a member", reason, witness.Name),
-		"To add this node again, set its data aside, and start it empty with --join "+usertext.ShellQuote(witness.addr))
+		"To add this node again, set its data aside, and start it empty with --join "+usertext.ShellQuote(witness.Addr))
 }
 
 func (r *recovery) refusal(reason, advice string) error {
-	return errorf(ErrData, "%s cannot be recovered: %s. Nothing was changed. %s", r.self.Name(), reason, advice)
+	return refusef("%s cannot be recovered: %s. Nothing was changed. %s", r.self.Name(), reason, advice)
 }
 
 // startAdvice says to restart this node, with its command line if the configuration has its addresses.

@@ -1,4 +1,4 @@
-package server
+package recovery
 
 import (
 	"errors"
@@ -23,7 +23,7 @@ type ownerFS struct {
 	warn     func()
 }
 
-func newOwnerFS(old fs.FileInfo, cfg RecoverConfig) ownerFS {
+func newOwnerFS(old fs.FileInfo, cfg Config) ownerFS {
 	ids := old.Sys().(*syscall.Stat_t)
 	warn := sync.OnceFunc(func() {
 		fmt.Fprintf(cfg.Out, "Warning: the new files did not get the owner of the old ones. Before you start the node, run: chown -R %d:%d %s\n",
@@ -34,7 +34,7 @@ func newOwnerFS(old fs.FileInfo, cfg RecoverConfig) ownerFS {
 
 // inheritingFS is the file system of a restore that runs as root. There may be no old files, so the owner is that of
 // the nearest path that exists: the identity, the data directory, or a folder above it.
-func inheritingFS(cfg RecoverConfig) wal.FS {
+func inheritingFS(cfg Config) wal.FS {
 	path := filepath.Join(cfg.DataDir, "identity.json")
 	for isMissing(path) && path != filepath.Dir(path) {
 		path = filepath.Dir(path)

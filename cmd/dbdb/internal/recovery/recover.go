@@ -1,4 +1,4 @@
-package server
+package recovery
 
 import (
 	"cmp"
@@ -17,6 +17,7 @@ import (
 	"dbdb/cmd/dbdb/internal/clockindex"
 	"dbdb/cmd/dbdb/internal/httpclient"
 	"dbdb/cmd/dbdb/internal/replay"
+	"dbdb/cmd/dbdb/internal/server"
 	"dbdb/kvstore"
 	"dbdb/kvstore/api"
 	"dbdb/kvstore/usertext"
@@ -28,8 +29,8 @@ import (
 // them when it starts, as it does after a move.
 const unknownAddress = "localhost:0"
 
-// RecoverConfig configures Recover.
-type RecoverConfig struct {
+// Config configures Recover and Restore.
+type Config struct {
 	DataDir       string
 	NodeID        string            // expected in DataDir; "" accepts any
 	Confirmed     bool              // otherwise Recover only prints its plan
@@ -40,7 +41,7 @@ type RecoverConfig struct {
 
 // recovery holds what Recover has read from the survivor's data directory, and has found at the members' addresses.
 type recovery struct {
-	RecoverConfig
+	Config
 	cluster  string   // the ID of the old cluster
 	replaces []string // the IDs of the clusters out of which earlier runs have recovered the survivor
 	state    raft.Restored
@@ -50,12 +51,12 @@ type recovery struct {
 	removed  bool // whether the configuration does not list the survivor
 	forming  bool // whether the survivor is a founder that still waits for a majority of --peers
 
-	responders []responder
+	responders []server.Responder
 }
 
 // Recover makes a stopped survivor the only voter of a new cluster. Raft cannot do that, because
 // the lost majority may have committed writes that the survivor never received.
-func Recover(ctx context.Context, cfg RecoverConfig) error {
+func Recover(ctx context.Context, cfg Config) error {
 	identity, err := os.Stat(filepath.Join(cfg.DataDir, "identity.json"))
 	if errors.Is(err, fs.ErrNotExist) {
 		return explainMissingIdentity(cfg.DataDir)
@@ -64,7 +65,7 @@ func Recover(ctx context.Context, cfg RecoverConfig) error {
 	if err == nil && os.Geteuid() == 0 { // Opening the directory explains any other error.
 		fsys = newOwnerFS(identity, cfg)
 	}
-	r := recovery{RecoverConfig: cfg}
+	r := recovery{Config: cfg}
 	if err := r.read(fsys, cfg.NodeID); err != nil {
 		return err
 	}
@@ -94,11 +95,9 @@ func Recover(ctx context.Context, cfg RecoverConfig) error {
 	return r.rewrite(fsys)
 }
 
-var errInterrupted = errors.New("interrupted: nothing was changed")
-
 // checkConfirmed is the last step before the first write. A later signal lets the writes finish, because half a
 // recovery would only have to be repeated.
-func (cfg RecoverConfig) checkConfirmed(ctx context.Context) error {
+func (cfg Config) checkConfirmed(ctx context.Context) error {
 	switch {
 	case cli.IsInterrupted(ctx):
 		return errInterrupted
@@ -112,19 +111,19 @@ func (cfg RecoverConfig) checkConfirmed(ctx context.Context) error {
 // sends the operator to a backup, which may lack recent writes.
 func explainMissingIdentity(dir string) error {
 	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
-		return errorf(ErrData, "%s does not exist: check --data-dir", dir)
+		return refusef("%s does not exist: check --data-dir", dir)
 	}
 	found, err := wal.Inspect(dir)
 	if found.Corrupt != nil || isDataDirectory(dir) {
-		return errorf(ErrData, "%s cannot be recovered: it is corrupt, because it has other parts of a data directory, but no identity.json", dir)
+		return refusef("%s cannot be recovered: it is corrupt, because it has other parts of a data directory, but no identity.json", dir)
 	}
 	if nearby := dataDirectoriesNear(dir); len(nearby) > 0 {
-		return errorf(ErrData, "%s is not a data directory: try --data-dir with %s", dir, strings.Join(nearby, " or "))
+		return refusef("%s is not a data directory: try --data-dir with %s", dir, strings.Join(nearby, " or "))
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return errorf(ErrData, "%s has no identity.json, and its other files cannot be read: %v", dir, err)
+		return refusef("%s has no identity.json, and its other files cannot be read: %v", dir, err)
 	}
-	return errorf(ErrData, "%s is not a data directory, because it has no identity.json, log or snapshot: check --data-dir", dir)
+	return refusef("%s is not a data directory, because it has no identity.json, log or snapshot: check --data-dir", dir)
 }
 
 // isDataDirectory reports whether dir has an identity, or two other parts of a data directory. Any program may have a
@@ -186,18 +185,18 @@ func (r *recovery) read(fsys wal.FS, name string) (err error) {
 	}
 	r.replaces = notes.Replaces
 	id := dir.Identity()
-	r.cluster, r.before = id.Cluster, configurationOf(r.state)
+	r.cluster, r.before = id.Cluster, replay.Configuration(r.state)
 	self, isMember := r.before.Member(id.NodeID())
 	if !isMember {
 		self = raft.Member{ID: id.NodeID(), Role: raft.Learner, RaftAddr: unknownAddress, HTTPAddr: unknownAddress}
 	}
 	r.self, r.removed = self, !isMember
-	last, term := lastEntry(r.state)
+	last, term := replay.LastEntry(r.state)
 	switch {
 	case id.Cluster == "" || id.Founding || last == 0:
-		return errorf(ErrData, "%s cannot be recovered: it has no log of any cluster, so %s is no survivor", r.DataDir, id.Node)
+		return refusef("%s cannot be recovered: it has no log of any cluster, so %s is no survivor", r.DataDir, id.Node)
 	case term > raft.MaxTerm-2: // Recovery needs one term for the new configuration, and one for an election.
-		return errorf(ErrData, "%s cannot be recovered: its last entry has the maximum term", r.DataDir)
+		return refusef("%s cannot be recovered: its last entry has the maximum term", r.DataDir)
 	}
 	return nil
 }
@@ -210,18 +209,18 @@ func (r *recovery) rewrite(fsys wal.FS) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, dir.Close()) }()
-	last, term := lastEntry(r.state)
-	if nowLast, nowTerm := lastEntry(dir.Log().Restored()); nowLast != last || nowTerm != term {
-		return errorf(ErrData, "%s ran during the recovery. Nothing was changed. Stop it, and try again", r.self.Name())
+	last, term := replay.LastEntry(r.state)
+	if nowLast, nowTerm := replay.LastEntry(dir.Log().Restored()); nowLast != last || nowTerm != term {
+		return refusef("%s ran during the recovery. Nothing was changed. Stop it, and try again", r.self.Name())
 	}
 	voter := r.self
 	voter.Role = raft.Voter
-	// Without its port, the node has moved wherever it starts, so it first listens for the old leader; see checkOwnAddress.
+	// Without its port, the node has moved wherever it starts, so it first listens for the old leader; see package server.
 	host, _, _ := net.SplitHostPort(voter.RaftAddr)
-	voter.RaftAddr = hostPort(host, 0)
+	voter.RaftAddr = net.JoinHostPort(host, "0")
 	index := r.nextIndex(last)
 	// The snapshot needs the most space, so it comes first: a full disk changes nothing.
-	jump, err := prepareJump(dir, r.store, raft.Configuration{Members: []raft.Member{voter}, Version: r.before.Version}, index, term+1)
+	jump, err := clockindex.PrepareJump(dir, r.store, raft.Configuration{Members: []raft.Member{voter}, Version: r.before.Version}, index, term+1)
 	if err != nil {
 		return err
 	}
@@ -230,7 +229,7 @@ func (r *recovery) rewrite(fsys wal.FS) (err error) {
 	}
 	// The cluster ID changes before the configuration. Otherwise a crash in between could give the old
 	// cluster a second leader.
-	id := newClusterID()
+	id := server.NewClusterID()
 	if err := dir.SetCluster(id, false); err != nil {
 		return err
 	}
@@ -269,12 +268,4 @@ func (r *recovery) nextIndex(last raft.Index) raft.Index {
 	}
 	fmt.Fprintln(r.Out, "Warning: this clock is behind that of an earlier recovery, so the index jumps by a fixed amount.")
 	return last + 1<<36 // more entries than a cluster appends in a week at full speed
-}
-
-// lastEntry is the last entry of a log, or of the snapshot before it.
-func lastEntry(disk raft.Restored) (raft.Index, raft.Term) {
-	if n := len(disk.Entries); n > 0 {
-		return disk.Entries[n-1].Index, disk.Entries[n-1].Term
-	}
-	return disk.Snapshot.Index, disk.Snapshot.Term
 }

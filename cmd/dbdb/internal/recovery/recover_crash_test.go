@@ -1,13 +1,9 @@
-package server
+package recovery
 
 import (
-	"context"
 	"io"
-	"log/slog"
 	"math/rand/v2"
-	"net"
 	"strings"
-	"syscall"
 	"testing"
 
 	"dbdb/cmd/dbdb/internal/clockindex"
@@ -25,7 +21,7 @@ import (
 // Unix time in microseconds. --advance-index makes the same jump when a node creates an empty cluster.
 
 func TestNextIndexWithClockBehind(t *testing.T) {
-	r := recovery{RecoverConfig: RecoverConfig{Out: io.Discard}}
+	r := recovery{Config: Config{Out: io.Discard}}
 	last := 2 * clockindex.Now() // An earlier recovery took its index from a clock that was far ahead.
 
 	next := r.nextIndex(last)
@@ -63,7 +59,7 @@ func TestRecoveryWarnsOfACommandThatItSkips(t *testing.T) {
 	require.NoError(t, dir.Close())
 
 	var out strings.Builder
-	r := recovery{RecoverConfig: RecoverConfig{DataDir: "/data", Out: &out}}
+	r := recovery{Config: Config{DataDir: "/data", Out: &out}}
 	require.NoError(t, r.read(disk, ""))
 
 	assert.Contains(t, out.String(), "index 3")
@@ -88,7 +84,7 @@ func TestRecoverySurvivesACrashAtEveryDiskOperation(t *testing.T) {
 		for step, finished := 1, false; !finished; step++ {
 			t.Logf("policy %d, step %d", policy, step)
 			disk := survivorDisk(t, uint64(step))
-			r := recovery{RecoverConfig: RecoverConfig{DataDir: "/data", Out: io.Discard}}
+			r := recovery{Config: Config{DataDir: "/data", Out: io.Discard}}
 			require.NoError(t, r.read(disk, ""))
 
 			disk.CutPower(step)
@@ -110,57 +106,4 @@ func TestRecoverySurvivesACrashAtEveryDiskOperation(t *testing.T) {
 			require.Equal(t, kvstore.Entry{Key: "x", Value: "1", Index: 2, TTL: 60}, x)
 		}
 	}
-}
-
-func TestAdvanceIndexSurvivesACrashAtEveryDiskOperation(t *testing.T) {
-	t.Parallel()
-	begin := clockindex.Now()
-	start := func(disk *simdisk.Disk) (raft.Restored, error) {
-		dir, err := wal.Open(disk, "/data", wal.Options{Node: "node1", SegmentBytes: 4096})
-		if err != nil {
-			return raft.Restored{}, err
-		}
-		defer dir.Close()
-		// The node lists itself, so it does not listen first. It takes a refused connection to that address for itself.
-		cfg := Config{NodeID: "node1", AdvertiseHost: "node1", HTTPPort: 8221, Peers: []string{"node1:8221"}, AdvanceIndex: true}
-		cfg.Dial = func(context.Context, string) (net.Conn, error) { return nil, syscall.ECONNREFUSED }
-		cfg = cfg.withDefaults()
-		s := &server{cfg: cfg, log: slog.New(slog.DiscardHandler), backend: newBackend(cfg), identity: dir.Identity}
-		return s.ensureMember(t.Context(), dir)
-	}
-	for policy := simdisk.LoseUnsynced; policy <= simdisk.KillProcess; policy++ {
-		for step, finished := 1, false; !finished; step++ {
-			disk := simdisk.New(rand.New(rand.NewPCG(uint64(step), 0)))
-
-			disk.CutPower(step)
-			_, err := start(disk)
-			finished = err == nil
-			disk.Crash(policy)
-			restored, err := start(disk)
-
-			require.NoError(t, err, "policy %d, step %d", policy, step)
-			require.GreaterOrEqual(t, restored.Snapshot.Index, begin, "policy %d, step %d", policy, step)
-			require.Len(t, configurationOf(restored).Members, 1)
-		}
-	}
-}
-
-func TestConfigurationOfPrefersLogToSnapshot(t *testing.T) {
-	configuration := func(name string) raft.Configuration {
-		return raft.Configuration{Members: []raft.Member{{ID: raft.NodeID(name), Role: raft.Voter}}}
-	}
-	entry := func(i raft.Index, name string) raft.Entry {
-		return raft.Entry{Index: i, Term: 1, Kind: raft.EntryConfiguration, Data: configuration(name).Encode()}
-	}
-	snapshot := raft.Snapshot{Index: 7, Term: 1, Configuration: configuration("a")}
-	withChanges := []raft.Entry{entry(8, "b"), entry(9, "c"), {Index: 10, Term: 1}}
-	withoutChanges := []raft.Entry{{Index: 8, Term: 1}}
-
-	fromLog := configurationOf(raft.Restored{Snapshot: snapshot, Entries: withChanges})
-	fromSnapshot := configurationOf(raft.Restored{Snapshot: snapshot, Entries: withoutChanges})
-	fromNothing := configurationOf(raft.Restored{})
-
-	assert.Equal(t, configuration("c"), fromLog)
-	assert.Equal(t, configuration("a"), fromSnapshot)
-	assert.Empty(t, fromNothing.Members)
 }

@@ -1,4 +1,4 @@
-package server
+package recovery
 
 import (
 	"bytes"
@@ -11,7 +11,9 @@ import (
 	"os"
 
 	"dbdb/cmd/dbdb/internal/backup"
+	"dbdb/cmd/dbdb/internal/clockindex"
 	"dbdb/cmd/dbdb/internal/replay"
+	"dbdb/cmd/dbdb/internal/server"
 	"dbdb/kvstore"
 	"dbdb/kvstore/api"
 	"dbdb/kvstore/usertext"
@@ -26,7 +28,7 @@ import (
 
 // restoration holds the backup that Restore has read.
 type restoration struct {
-	RecoverConfig
+	Config
 	marker backup.Marker
 	store  *kvstore.Store
 
@@ -35,10 +37,10 @@ type restoration struct {
 
 // Restore makes cfg.NodeID the only voter of a new cluster that has the keys of a whole backup. The data directory
 // must hold no log.
-func Restore(ctx context.Context, cfg RecoverConfig, in io.Reader) error {
-	r := restoration{RecoverConfig: cfg}
+func Restore(ctx context.Context, cfg Config, in io.Reader) error {
+	r := restoration{Config: cfg}
 	if err := r.read(in); err != nil {
-		return errorf(ErrData, "the backup cannot be restored: %w. Nothing was changed", err)
+		return refusef("the backup cannot be restored: %w. Nothing was changed", err)
 	}
 	if err := r.inspectDirectory(); err != nil {
 		return err
@@ -93,7 +95,7 @@ func (r *restoration) inspectDirectory() error {
 // checkLog accepts an empty log. It also accepts the result of this very restore, because a crash after the last write
 // leaves the operator unsure whether the command has finished.
 func (r *restoration) checkLog(disk raft.Restored, loadSnapshot replay.SnapshotLoader) (isRestored bool, err error) {
-	if last, _ := lastEntry(disk); last == 0 {
+	if last, _ := replay.LastEntry(disk); last == 0 {
 		return false, nil
 	}
 	hasLog := r.refusal("a log of " + r.NodeID + ", which may have later writes than the backup")
@@ -108,7 +110,7 @@ func (r *restoration) checkLog(disk raft.Restored, loadSnapshot replay.SnapshotL
 	if err != nil {
 		return false, err
 	}
-	r.store.Apply(disk.Snapshot.Index, nil) // A snapshot includes its index; see prepareJump.
+	r.store.Apply(disk.Snapshot.Index, nil) // A snapshot includes its index; see clockindex.PrepareJump.
 	_, _ = r.store.Snapshot().WriteTo(wanted)
 	if !bytes.Equal(stored.Sum(nil), wanted.Sum(nil)) {
 		return false, hasLog
@@ -117,7 +119,7 @@ func (r *restoration) checkLog(disk raft.Restored, loadSnapshot replay.SnapshotL
 }
 
 func (r *restoration) refusal(contents string) error {
-	return errorf(ErrData, "%s holds %s. Nothing was changed. To restore the backup there, first set that data aside: "+
+	return refusef("%s holds %s. Nothing was changed. To restore the backup there, first set that data aside: "+
 		"rename the directory or, if it is a mount point, move its contents into a new subfolder", r.DataDir, contents)
 }
 
@@ -146,7 +148,7 @@ func (r *restoration) write(fsys wal.FS) (err error) {
 // between, the node belongs to a cluster of which it has no log. Such a node waits for a leader and serves nothing,
 // even with --bootstrap. Without the ID, or as a founder, it would start an empty cluster.
 func (r *restoration) install(dir *wal.Dir) error {
-	if err := dir.SetCluster(newClusterID(), false); err != nil {
+	if err := dir.SetCluster(server.NewClusterID(), false); err != nil {
 		return err
 	}
 	// A node without a log may still have a term and a vote, from a cluster that it had begun to join.
@@ -156,9 +158,9 @@ func (r *restoration) install(dir *wal.Dir) error {
 	}
 	self := raft.Member{ID: dir.Identity().NodeID(), Role: raft.Voter, RaftAddr: unknownAddress, HTTPAddr: unknownAddress}
 	configuration := raft.Configuration{Members: []raft.Member{self}, Version: raft.MaxVersion()}
-	survivor := recovery{RecoverConfig: r.RecoverConfig}
+	survivor := recovery{Config: r.Config}
 	index := survivor.nextIndex(raft.Index(r.marker.Index()))
-	jump, err := prepareJump(dir, r.store, configuration, index, firstTerm)
+	jump, err := clockindex.PrepareJump(dir, r.store, configuration, index, firstTerm)
 	if err != nil {
 		return err
 	}

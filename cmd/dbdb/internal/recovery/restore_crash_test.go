@@ -1,33 +1,40 @@
-package server
+package recovery
 
 import (
+	"context"
 	"io"
 	"log/slog"
 	"math/rand/v2"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"dbdb/cmd/dbdb/internal/backup"
 	"dbdb/cmd/dbdb/internal/clockindex"
+	"dbdb/cmd/dbdb/internal/replay"
+	"dbdb/cmd/dbdb/internal/server"
 	"dbdb/kvstore"
 	"dbdb/raft"
 	"dbdb/raft/wal"
 	"dbdb/tests/simdisk"
+	"dbdb/tests/simnet"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
-// This file interrupts a restore. The tests of package main run the whole command.
+// This file interrupts a restore. The tests in restore_test.go run the whole command.
 
 var savedKey = kvstore.Entry{Key: "x", Value: "1", Index: 2, TTL: 60}
 
 // restoreTo restores a backup of savedKey into /data.
 func restoreTo(disk *simdisk.Disk) error {
 	r := restoration{
-		RecoverConfig: RecoverConfig{DataDir: "/data", NodeID: "node1", Out: io.Discard},
-		marker:        backup.Marker{Since: "3f2a-2"},
-		store:         kvstore.NewWith([]kvstore.Entry{savedKey}),
-		segmentBytes:  4096,
+		Config:       Config{DataDir: "/data", NodeID: "node1", Out: io.Discard},
+		marker:       backup.Marker{Since: "3f2a-2"},
+		store:        kvstore.NewWith([]kvstore.Entry{savedKey}),
+		segmentBytes: 4096,
 	}
 	return r.write(disk)
 }
@@ -49,7 +56,7 @@ func interruptEverywhere(t *testing.T, check func(disk *simdisk.Disk)) {
 
 // requireRestored requires /data to hold a cluster of one voter, with savedKey and a high index.
 func requireRestored(t *testing.T, disk *simdisk.Disk) {
-	r := recovery{RecoverConfig: RecoverConfig{DataDir: "/data", Out: io.Discard}}
+	r := recovery{Config: Config{DataDir: "/data", Out: io.Discard}}
 	require.NoError(t, r.read(disk, "node1"))
 	require.Equal(t, []raft.Member{r.self}, r.before.Members)
 	require.Equal(t, raft.Voter, r.self.Role)
@@ -74,21 +81,37 @@ func TestBootstrapFoundsNoClusterOnAnInterruptedRestore(t *testing.T) {
 		snapshotFiles, _ := disk.ReadDir("/data/snapshots")
 		dir, err := wal.Open(disk, "/data", wal.Options{Node: "node1", SegmentBytes: 4096})
 		require.NoError(t, err)
-		if dir.Identity().Cluster == "" {
+		hasBegun := dir.Identity().Cluster != ""
+		require.NoError(t, dir.Close())
+		if !hasBegun {
 			require.Empty(t, snapshotFiles, "only a restore that has not begun may leave an empty node")
-			require.NoError(t, dir.Close())
 			return
 		}
-		cfg := Config{NodeID: "node1", Bootstrap: true}.withDefaults()
-		s := &server{cfg: cfg, log: slog.New(slog.DiscardHandler), backend: newBackend(cfg), identity: dir.Identity}
 
-		log, err := s.ensureMember(t.Context(), dir)
+		runWithBootstrap(t, disk)
 
+		dir, err = wal.Open(disk, "/data", wal.Options{Node: "node1", ReadOnly: true})
 		require.NoError(t, err)
+		canLead := len(replay.Configuration(dir.Log().Restored()).Members) > 0
 		require.NoError(t, dir.Close())
-		if canLead := len(configurationOf(log).Members) > 0; canLead {
+		if canLead {
 			requireRestored(t, disk)
 		}
+	})
+}
+
+// runWithBootstrap runs node1 on the disk, for long enough that an empty node would create a cluster.
+func runWithBootstrap(t *testing.T, disk *simdisk.Disk) {
+	synctest.Test(t, func(t *testing.T) {
+		process := testkit.NewNetwork(t).Start(simnet.Host(1))
+		ctx, stop := context.WithTimeout(t.Context(), 5*time.Second)
+		defer stop()
+		err := server.Run(ctx, server.Config{
+			NodeID: "node1", DataDir: "/data", Bootstrap: true, SnapshotBytes: 64 << 10,
+			Bind: simnet.Host(1).String(), RaftPort: 2221, HTTPPort: 8221,
+			Listen: process.Listen, Dial: process.Dial, FS: disk, Logger: slog.New(slog.DiscardHandler),
+		})
+		require.NoError(t, err)
 	})
 }
 
@@ -97,7 +120,7 @@ func TestRestoreKeepsALogThatAppearsAfterThePlan(t *testing.T) {
 
 	err := restoreTo(disk)
 
-	assert.ErrorIs(t, err, ErrData)
+	assert.ErrorAs(t, err, new(RefusedError))
 	assert.ErrorContains(t, err, "holds a log of node1")
 }
 

@@ -1,4 +1,4 @@
-package main
+package recovery_test
 
 import (
 	"context"
@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"dbdb/cmd/dbdb/internal/app"
+	"dbdb/cmd/dbdb/internal/apptest"
 	"dbdb/cmd/dbdb/internal/cli"
 	"dbdb/raft/wal"
 	"dbdb/tests/testkit"
@@ -22,116 +24,86 @@ import (
 
 // This file tests dbdb recover --from, which turns a backup into a cluster.
 
-const (
-	savedKeys = `{"key":"user/1","value":"Ada","index":8}` + "\n" + `{"key":"user/2","value":"Grace","index":9}` + "\n"
-	// wholeBackup is a backup of savedKeys.
-	wholeBackup = savedKeys + `{"index":9,"since":"3f2a61d0-9","prefix":"","keyCount":2,"keyChecksum":4001703599}` + "\n"
-	// curlMarker ends a backup of any keys.
-	curlMarker = `{"index":9,"since":"3f2a61d0-9"}`
-)
-
-// runRestore runs dbdb recover --from for a stopped node, with the backup on standard input.
-func (n *testNode) runRestore(backup string, flags ...string) (code int, stdout, stderr string) {
-	args := append([]string{"recover", "--from", "-", "--node-id", n.name, "--data-dir", n.dir}, flags...)
-	var out, errs strings.Builder
-	code = n.machine.run(n.t.Context(), args, nil, cli.Streams{In: strings.NewReader(backup), Out: &out, Err: &errs})
-	return code, out.String(), errs.String()
-}
-
-// restoreFrom requires a restore to succeed.
-func (n *testNode) restoreFrom(backup string) *testNode {
-	code, _, stderr := n.runRestore(backup, "--yes")
-	require.Zero(n.t, code, stderr)
-	return n
-}
-
-// outputOf runs a client command at the node, and requires it to succeed.
-func (n *testNode) outputOf(args ...string) string {
-	code, stdout, stderr := n.machine.runOnce(nil, append(args, "--http", n.addr())...)
-	require.Zero(n.t, code, stderr)
-	return stdout
-}
-
 func TestRestoredClusterKeepsTheIndexesAndGrows(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1 := m.newNode("node1").restoreFrom(wholeBackup).start("--bootstrap").awaitReady()
-		node2 := m.newNode("node2").start("--join", node1.addr()).awaitReady()
-		testkit.Eventually(t, "two voters", func() bool { return node1.voters() == 2 })
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1 := m.NewNode("node1").RestoreFrom(apptest.WholeBackup).Start("--bootstrap").AwaitReady()
+		node2 := m.NewNode("node2").Start("--join", node1.Addr()).AwaitReady()
+		testkit.Eventually(t, "two voters", func() bool { return node1.Voters() == 2 })
 
-		assert.Equal(t, savedKeys, node2.outputOf("list"))
-		assert.Greater(t, uint64(node2.status().AppliedIndex), uint64(1e14))
-		checkServing(t, node2, node1)
+		assert.Equal(t, apptest.SavedKeys, node2.OutputOf("list"))
+		assert.Greater(t, uint64(node2.Status().AppliedIndex), uint64(1e14))
+		apptest.CheckServing(t, node2, node1)
 	})
 }
 
 func TestRestoredKeyExpiresAfterItsWholeTTL(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		backup := `{"key":"lock","value":"web1","index":8,"ttl":60}` + curlMarker
-		n := m.newNode("node1").restoreFrom(backup).start().awaitReady()
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		backup := `{"key":"lock","value":"web1","index":8,"ttl":60}` + apptest.CurlMarker
+		n := m.NewNode("node1").RestoreFrom(backup).Start().AwaitReady()
 
 		time.Sleep(50 * time.Second)
-		assert.Equal(t, "lock\n", n.outputOf("list", "--keys"))
+		assert.Equal(t, "lock\n", n.OutputOf("list", "--keys"))
 		time.Sleep(30 * time.Second)
-		assert.Empty(t, n.outputOf("list", "--keys"))
+		assert.Empty(t, n.OutputOf("list", "--keys"))
 	})
 }
 
 func TestRestoredClusterImportsItsBackupWithoutCopy(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		n := m.newNode("node1").restoreFrom(wholeBackup).start().awaitReady()
-		n.outputOf("del", "user/2")
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		n := m.NewNode("node1").RestoreFrom(apptest.WholeBackup).Start().AwaitReady()
+		n.OutputOf("del", "user/2")
 
-		created := n.outputOf("import", "--skip-existing", testkit.TempFile(t, "all", wholeBackup))
+		created := n.OutputOf("import", "--skip-existing", testkit.TempFile(t, "all", apptest.WholeBackup))
 
 		assert.Equal(t, "user/2\n", created)
 	})
 }
 
 func TestRestoredNodeServesAStoreAboveItsQuota(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
 		value := strings.Repeat("x", 1<<20)
-		backup := `{"key":"a","index":8,"value":"` + value + `"} {"key":"b","index":9,"value":"` + value + `"}` + curlMarker
+		backup := `{"key":"a","index":8,"value":"` + value + `"} {"key":"b","index":9,"value":"` + value + `"}` + apptest.CurlMarker
 
-		n := m.newNode("node1").restoreFrom(backup).start("--quota", "1MiB").awaitReady()
+		n := m.NewNode("node1").RestoreFrom(backup).Start("--quota", "1MiB").AwaitReady()
 
-		assert.Equal(t, "a\nb\n", n.outputOf("list", "--keys"))
+		assert.Equal(t, "a\nb\n", n.OutputOf("list", "--keys"))
 	})
 }
 
 func TestRestoreOfOneWipedNodeHaltsOnlyThatNode(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, node2, node3 := m.servingTrio()
-		backup := node1.outputOf("export")
-		node3.shutDown()
-		loseData(node3)
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, node2, node3 := m.ServingTrio()
+		backup := node1.OutputOf("export")
+		node3.ShutDown()
+		apptest.LoseData(node3)
 
-		node3.restoreFrom(backup).start().requireFirstWriteFails()
+		node3.RestoreFrom(backup).Start().RequireFirstWriteFails()
 
-		node3.awaitHalt("another cluster counts it as a member")
-		time.Sleep(longAfter)
-		checkServing(t, node1, node2)
+		node3.AwaitHalt("another cluster counts it as a member")
+		time.Sleep(apptest.LongAfter)
+		apptest.CheckServing(t, node1, node2)
 	})
 }
 
 func TestPlanOfARestoreCreatesNothing(t *testing.T) {
-	n := realMachine(t).newNode("node1")
+	n := apptest.RealMachine(t).NewNode("node1")
 
-	code, stdout, _ := n.runRestore(wholeBackup)
+	code, stdout, _ := n.RunRestore(apptest.WholeBackup)
 
-	assert.Equal(t, exitUsage, code)
+	assert.Equal(t, app.ExitUsage, code)
 	assert.Regexp(t, `(?s)3f2a….*index: 9.*keys: +2 .*size: +276 B.*Restore only one node.*Stop all nodes.*replace it`, stdout)
 	assert.NotContains(t, stdout, "Warning")
-	assert.NoDirExists(t, n.dir)
+	assert.NoDirExists(t, n.Dir)
 }
 
 func TestPlanSaysThatABackupWithoutAPrefixMustBeWhole(t *testing.T) {
-	_, stdout, _ := realMachine(t).newNode("node1").runRestore(savedKeys + curlMarker)
+	_, stdout, _ := apptest.RealMachine(t).NewNode("node1").RunRestore(apptest.SavedKeys + apptest.CurlMarker)
 
 	assert.Contains(t, stdout, "It must have all keys")
 }
 
 func TestRestoreThatWaitsForItsInputCanBeInterrupted(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
 		silent, writer := io.Pipe()
 		defer writer.Close()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -139,7 +111,7 @@ func TestRestoreThatWaitsForItsInputCanBeInterrupted(t *testing.T) {
 		args := []string{"recover", "--from", "-", "--node-id", "node1", "--data-dir", t.TempDir()}
 		var stderr strings.Builder
 
-		code := m.run(ctx, args, nil, cli.Streams{In: silent, Out: io.Discard, Err: &stderr})
+		code := m.Run(ctx, args, nil, cli.Streams{In: silent, Out: io.Discard, Err: &stderr})
 
 		assert.NotZero(t, code)
 		assert.Contains(t, stderr.String(), "interrupted")
@@ -147,87 +119,87 @@ func TestRestoreThatWaitsForItsInputCanBeInterrupted(t *testing.T) {
 }
 
 func TestRestoreOfABadFileCreatesNothing(t *testing.T) {
-	n := realMachine(t).newNode("node1")
-	for _, backup := range []string{"", savedKeys, wholeBackup[:50], strings.Replace(wholeBackup, `""`, `"user/"`, 1)} {
-		code, _, stderr := n.runRestore(backup, "--yes")
+	n := apptest.RealMachine(t).NewNode("node1")
+	for _, backup := range []string{"", apptest.SavedKeys, apptest.WholeBackup[:50], strings.Replace(apptest.WholeBackup, `""`, `"user/"`, 1)} {
+		code, _, stderr := n.RunRestore(backup, "--yes")
 
-		assert.Equal(t, exitData, code, stderr)
+		assert.Equal(t, app.ExitData, code, stderr)
 		assert.Contains(t, stderr, "Nothing was changed")
-		assert.NoDirExists(t, n.dir)
+		assert.NoDirExists(t, n.Dir)
 	}
 }
 
 func TestRestoreRefusesADamagedExport(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		lost := m.newNode("node1").start("--bootstrap").awaitReady()
-		lost.outputOf("set", "balance", "100")
-		lost.outputOf("set", "binary", "\xff")
-		lost.outputOf("set", "lock", "<\u0085>", "--ttl", "1h")
-		backup := lost.outputOf("export")
-		n := m.newNode("node2")
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		lost := m.NewNode("node1").Start("--bootstrap").AwaitReady()
+		lost.OutputOf("set", "balance", "100")
+		lost.OutputOf("set", "binary", "\xff")
+		lost.OutputOf("set", "lock", "<\u0085>", "--ttl", "1h")
+		backup := lost.OutputOf("export")
+		n := m.NewNode("node2")
 
-		code, _, stderr := n.runRestore(strings.Replace(backup, `"100"`, `"900"`, 1), "--yes")
+		code, _, stderr := n.RunRestore(strings.Replace(backup, `"100"`, `"900"`, 1), "--yes")
 
-		assert.Equal(t, exitData, code)
+		assert.Equal(t, app.ExitData, code)
 		assert.Contains(t, stderr, "does not match its checksum")
 		assert.NotContains(t, stderr, "import", "an import would store the damage")
-		assert.NoDirExists(t, n.dir)
-		n.restoreFrom(backup)
+		assert.NoDirExists(t, n.Dir)
+		n.RestoreFrom(backup)
 	})
 }
 
 func TestRestoreKeepsTheLogOfANode(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		n := m.newNode("node1").restoreFrom(wholeBackup).start().awaitReady()
-		n.outputOf("set", "later", "1")
-		n.shutDown()
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		n := m.NewNode("node1").RestoreFrom(apptest.WholeBackup).Start().AwaitReady()
+		n.OutputOf("set", "later", "1")
+		n.ShutDown()
 
-		code, _, stderr := n.runRestore(wholeBackup, "--yes")
+		code, _, stderr := n.RunRestore(apptest.WholeBackup, "--yes")
 
-		assert.Equal(t, exitData, code)
+		assert.Equal(t, app.ExitData, code)
 		assert.Contains(t, stderr, "set that data aside")
-		assert.Equal(t, "1", n.start().awaitReady().outputOf("get", "later"))
+		assert.Equal(t, "1", n.Start().AwaitReady().OutputOf("get", "later"))
 	})
 }
 
 func TestOnlyTheSameBackupCanBeRestoredAgain(t *testing.T) {
-	n := realMachine(t).newNode("node1").restoreFrom(wholeBackup)
+	n := apptest.RealMachine(t).NewNode("node1").RestoreFrom(apptest.WholeBackup)
 
-	sameCode, stdout, _ := n.runRestore(wholeBackup, "--yes")
-	otherCode, _, _ := n.runRestore(strings.Replace(wholeBackup, "Ada", "Eve", 1), "--yes")
+	sameCode, stdout, _ := n.RunRestore(apptest.WholeBackup, "--yes")
+	otherCode, _, _ := n.RunRestore(strings.Replace(apptest.WholeBackup, "Ada", "Eve", 1), "--yes")
 
 	assert.Zero(t, sameCode)
 	assert.Contains(t, stdout, "already has exactly this backup")
-	assert.Equal(t, exitData, otherCode)
+	assert.Equal(t, app.ExitData, otherCode)
 }
 
 // An empty node has run on the volume, after the old data was moved into a subfolder.
 func TestRestoreIntoAMountPointThatHasNoLog(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		n := m.newNode("node1")
-		m.newNode("node1").withDataDir(filepath.Join(n.dir, "old")).start("--bootstrap").awaitReady().shutDown()
-		n.start().awaitLog("belongs to no cluster yet")
-		n.shutDown()
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		n := m.NewNode("node1")
+		m.NewNode("node1").WithDataDir(filepath.Join(n.Dir, "old")).Start("--bootstrap").AwaitReady().ShutDown()
+		n.Start().AwaitLog("belongs to no cluster yet")
+		n.ShutDown()
 
-		n.restoreFrom(wholeBackup).start().awaitReady()
+		n.RestoreFrom(apptest.WholeBackup).Start().AwaitReady()
 
-		assert.Equal(t, savedKeys, n.outputOf("list"))
-		assert.FileExists(t, filepath.Join(n.dir, "old", "identity.json"))
+		assert.Equal(t, apptest.SavedKeys, n.OutputOf("list"))
+		assert.FileExists(t, filepath.Join(n.Dir, "old", "identity.json"))
 	})
 }
 
 func TestNodeServesNothingUntilAnInterruptedRestoreIsRepeated(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		n := m.newNode("node1")
-		n.withData(func(dir *wal.Dir) error { return dir.SetCluster("3f2a", false) }) // This is the first step of a restore.
-		n.start("--bootstrap")
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		n := m.NewNode("node1")
+		n.WithData(func(dir *wal.Dir) error { return dir.SetCluster("3f2a", false) }) // This is the first step of a restore.
+		n.Start("--bootstrap")
 		time.Sleep(time.Minute)
 
-		status, body := n.call("GET", "/v1/kv?consistency=stale", "")
-		n.shutDown()
+		status, body := n.Call("GET", "/v1/kv?consistency=stale", "")
+		n.ShutDown()
 
 		assert.NotEqual(t, http.StatusOK, status, body)
-		assert.Equal(t, savedKeys, n.restoreFrom(wholeBackup).start("--bootstrap").awaitReady().outputOf("list"))
+		assert.Equal(t, apptest.SavedKeys, n.RestoreFrom(apptest.WholeBackup).Start("--bootstrap").AwaitReady().OutputOf("list"))
 	})
 }
 
@@ -239,7 +211,7 @@ func TestRestoreAsRootGivesTheFilesToTheOwnerOfTheirFolder(t *testing.T) {
 		t.Skipf("needs root: %v", err)
 	}
 
-	realMachine(t).newNode("node1").withDataDir(filepath.Join(home, "data", "node1")).restoreFrom(wholeBackup)
+	apptest.RealMachine(t).NewNode("node1").WithDataDir(filepath.Join(home, "data", "node1")).RestoreFrom(apptest.WholeBackup)
 
 	err := filepath.Walk(home, func(path string, info fs.FileInfo, err error) error {
 		require.NoError(t, err)
@@ -251,15 +223,15 @@ func TestRestoreAsRootGivesTheFilesToTheOwnerOfTheirFolder(t *testing.T) {
 }
 
 func TestRestoreRejectsAWrongCommandLine(t *testing.T) {
-	m := realMachine(t)
+	m := apptest.RealMachine(t)
 	for message, flags := range map[string][]string{
 		"--from needs --node-id":  {"--from", "-"},
 		"it is empty":             {"--from", "", "--yes"}, // An unset variable must not start a recovery of the directory.
 		"cannot be used together": {"--from", "-", "--node-id", "node1", "--even-if-removed"},
 	} {
-		code, _, stderr := m.runOnce(nil, append([]string{"recover", "--data-dir", t.TempDir()}, flags...)...)
+		code, _, stderr := m.RunOnce(nil, append([]string{"recover", "--data-dir", t.TempDir()}, flags...)...)
 
-		assert.Equal(t, exitUsage, code)
+		assert.Equal(t, app.ExitUsage, code)
 		assert.Contains(t, stderr, message)
 	}
 }

@@ -1,4 +1,4 @@
-package main
+package secrets_test
 
 import (
 	"crypto/tls"
@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"dbdb/cmd/dbdb/internal/apptest"
 	"dbdb/httpapi/client"
 	"dbdb/tests/testkit"
 
@@ -28,17 +29,17 @@ const (
 
 // expiringPair is a cluster in which node2's certificate expires at certExpiry, while node1's stays valid.
 type expiringPair struct {
-	*machine
-	node1, node2 *testNode
+	*apptest.Machine
+	node1, node2 *apptest.Node
 	started      time.Time
 	caFile       string // holds the nodes' original, self-signed certificates
 	node2CertDir string
 }
 
-func newExpiringPair(t *testing.T, m *machine) *expiringPair {
-	p := &expiringPair{machine: m, started: time.Now()}
-	cert1, key1 := writeCertificateUntil(t, t.TempDir(), p.started.Add(time.Hour))
-	cert2, key2 := writeCertificateUntil(t, t.TempDir(), p.started.Add(certExpiry))
+func newExpiringPair(t *testing.T, m *apptest.Machine) *expiringPair {
+	p := &expiringPair{Machine: m, started: time.Now()}
+	cert1, key1 := apptest.WriteCertificateUntil(t, t.TempDir(), p.started.Add(time.Hour))
+	cert2, key2 := apptest.WriteCertificateUntil(t, t.TempDir(), p.started.Add(certExpiry))
 	p.node2CertDir = filepath.Dir(cert2)
 
 	pem1, err := os.ReadFile(cert1)
@@ -47,9 +48,9 @@ func newExpiringPair(t *testing.T, m *machine) *expiringPair {
 	require.NoError(t, err)
 	p.caFile = testkit.TempFile(t, "ca", string(pem1)+string(pem2))
 
-	p.node1, p.node2 = m.newNode("node1"), m.newNode("node2")
-	p.node1.start("--bootstrap", "--tls-cert", cert1, "--tls-key", key1, "--tls-ca", p.caFile)
-	p.node2.start("--join", p.node1.addr(), "--tls-cert", cert2, "--tls-key", key2, "--tls-ca", p.caFile)
+	p.node1, p.node2 = m.NewNode("node1"), m.NewNode("node2")
+	p.node1.Start("--bootstrap", "--tls-cert", cert1, "--tls-key", key1, "--tls-ca", p.caFile)
+	p.node2.Start("--join", p.node1.Addr(), "--tls-cert", cert2, "--tls-key", key2, "--tls-ca", p.caFile)
 	return p
 }
 
@@ -59,27 +60,27 @@ func (p *expiringPair) sleepUntil(sinceStart time.Duration) {
 
 // renew gives node2 a certificate that is valid for an hour, and leaves the cluster time to notice.
 func (p *expiringPair) renew() {
-	writeCertificateUntil(p.t, p.node2CertDir, time.Now().Add(time.Hour))
-	time.Sleep(3 * reloadInterval)
+	apptest.WriteCertificateUntil(p.T, p.node2CertDir, time.Now().Add(time.Hour))
+	time.Sleep(3 * apptest.ReloadInterval)
 }
 
 // statusLine returns the first line that dbdb status prints for a node: the cluster's summary, or an error.
-func (p *expiringPair) statusLine(n *testNode) string {
-	_, stdout, stderr := p.runOnce(nil, "status", "--tls-ca", p.caFile, "--http", n.addr())
+func (p *expiringPair) statusLine(n *apptest.Node) string {
+	_, stdout, stderr := p.RunOnce(nil, "status", "--tls-ca", p.caFile, "--http", n.Addr())
 	first, _, _ := strings.Cut(stdout+stderr, "\n")
 	return first
 }
 
 // scrape returns a node's metrics. It does not verify the certificate, which may have expired.
-func (p *expiringPair) scrape(n *testNode) string {
-	scraper := p.client.WithTLS(&tls.Config{InsecureSkipVerify: true}).WithDial(p.dial)
-	resp, err := scraper.Send(p.t.Context(), n.addr(), client.Request{Path: "/metrics"})
-	require.NoError(p.t, err)
+func (p *expiringPair) scrape(n *apptest.Node) string {
+	scraper := p.Client.WithTLS(&tls.Config{InsecureSkipVerify: true}).WithDial(p.Dial)
+	resp, err := scraper.Send(p.T.Context(), n.Addr(), client.Request{Path: "/metrics"})
+	require.NoError(p.T, err)
 	return string(resp.Body)
 }
 
 func TestStatusWarnsOfAnExpiringCertificateUntilItIsRenewed(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
 		const noWarning = `must be up\.$` // The summary of a healthy pair ends with these words.
 		p := newExpiringPair(t, m)
 
@@ -91,7 +92,7 @@ func TestStatusWarnsOfAnExpiringCertificateUntilItIsRenewed(t *testing.T) {
 
 		p.sleepUntil(afterExpiry)
 		assert.Regexp(t, `On node2, the certificate expired at 2000-01-01T00:00:30Z\.$`, p.statusLine(p.node1))
-		handshakeError := "the certificate of " + p.node2.addr() + " expired at 2000-01-01T00:00:30Z: renew it"
+		handshakeError := "the certificate of " + p.node2.Addr() + " expired at 2000-01-01T00:00:30Z: renew it"
 		assert.Contains(t, p.statusLine(p.node2), handshakeError)
 
 		p.renew()
@@ -100,7 +101,7 @@ func TestStatusWarnsOfAnExpiringCertificateUntilItIsRenewed(t *testing.T) {
 }
 
 func TestMetricsWarnOfAnExpiringCertificateUntilItIsRenewed(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
 		const (
 			otherLines    = "(?s:.*)"
 			warningOff    = "\ndbdb_certificate_warning 0\n"
@@ -127,15 +128,15 @@ func TestMetricsWarnOfAnExpiringCertificateUntilItIsRenewed(t *testing.T) {
 }
 
 func TestNodeLogsEachStateOfItsCertificateOnce(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
 		p := newExpiringPair(t, m)
 
 		p.sleepUntil(afterExpiry)
 		p.renew()
 
-		log := p.node2.log.String()
+		log := p.node2.Log.String()
 		assert.Equal(t, 1, strings.Count(log, "this node's certificate expires at"))
 		assert.Equal(t, 1, strings.Count(log, "this node's certificate expired at"))
-		assert.Len(t, p.node2.loadMessages("--tls-cert"), 2, "node2 loads the original and the renewed certificate")
+		assert.Len(t, loadMessages(p.node2, "--tls-cert"), 2, "node2 loads the original and the renewed certificate")
 	})
 }

@@ -16,11 +16,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/stretchr/testify/require"
-
 	"dbdb/cmd/dbdb/dbdbtest"
+	"dbdb/cmd/dbdb/internal/recovery"
 	"dbdb/cmd/dbdb/internal/server"
 	"dbdb/raft/wal"
+
+	"github.com/stretchr/testify/require"
 )
 
 var seeds = flag.Int("seeds", 12, "number of bootstrap runs")
@@ -169,8 +170,8 @@ func (r *bootstrapRun) repair() {
 			r.wipe(n)
 		}
 	}
-	cfg := server.RecoverConfig{DataDir: survivor.Dir, Confirmed: true, Client: r.sender, Out: r.t.Output()}
-	err := server.Recover(r.t.Context(), cfg)
+	cfg := recovery.Config{DataDir: survivor.Dir, Confirmed: true, Client: r.sender, Out: r.t.Output()}
+	err := recovery.Recover(r.t.Context(), cfg)
 	if errors.Is(err, server.ErrData) {
 		r.wipe(survivor) // The survivor never received the log, so all data is lost.
 	} else {

@@ -3,12 +3,19 @@ package server
 import (
 	"context"
 	"io"
+	"log/slog"
+	"math/rand/v2"
 	"net"
 	"sync/atomic"
 	"syscall"
 	"testing"
 
+	"dbdb/cmd/dbdb/internal/clockindex"
+	"dbdb/cmd/dbdb/internal/replay"
 	"dbdb/kvstore/api"
+	"dbdb/raft"
+	"dbdb/raft/wal"
+	"dbdb/tests/simdisk"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -205,6 +212,40 @@ func TestBootstrapTransitions(t *testing.T) {
 			b.evaluate(tc.poll, afterPeersTimeout)
 
 			assert.Equal(t, to, b.state, "%s, from state %d", name, from)
+		}
+	}
+}
+
+// With --advance-index, a new cluster's log begins at an index from the clock, wherever the power fails.
+func TestAdvanceIndexSurvivesACrashAtEveryDiskOperation(t *testing.T) {
+	t.Parallel()
+	begin := clockindex.Now()
+	start := func(disk *simdisk.Disk) (raft.Restored, error) {
+		dir, err := wal.Open(disk, "/data", wal.Options{Node: "node1", SegmentBytes: 4096})
+		if err != nil {
+			return raft.Restored{}, err
+		}
+		defer dir.Close()
+		// The node lists itself, so it does not listen first. It takes a refused connection to that address for itself.
+		cfg := Config{NodeID: "node1", AdvertiseHost: "node1", HTTPPort: 8221, Peers: []string{"node1:8221"}, AdvanceIndex: true}
+		cfg.Dial = func(context.Context, string) (net.Conn, error) { return nil, syscall.ECONNREFUSED }
+		cfg = cfg.withDefaults()
+		s := &server{cfg: cfg, log: slog.New(slog.DiscardHandler), backend: newBackend(cfg), identity: dir.Identity}
+		return s.ensureMember(t.Context(), dir)
+	}
+	for policy := simdisk.LoseUnsynced; policy <= simdisk.KillProcess; policy++ {
+		for step, finished := 1, false; !finished; step++ {
+			disk := simdisk.New(rand.New(rand.NewPCG(uint64(step), 0)))
+
+			disk.CutPower(step)
+			_, err := start(disk)
+			finished = err == nil
+			disk.Crash(policy)
+			restored, err := start(disk)
+
+			require.NoError(t, err, "policy %d, step %d", policy, step)
+			require.GreaterOrEqual(t, restored.Snapshot.Index, begin, "policy %d, step %d", policy, step)
+			require.Len(t, replay.Configuration(restored).Members, 1)
 		}
 	}
 }

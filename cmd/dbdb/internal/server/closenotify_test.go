@@ -1,4 +1,4 @@
-package main
+package server_test
 
 import (
 	"io"
@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"dbdb/cmd/dbdb/internal/apptest"
 	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
@@ -17,25 +18,25 @@ import (
 // tell a complete response from a truncated one.
 
 // startHTTPSNode starts a cluster of one node that serves HTTPS.
-func (m *machine) startHTTPSNode() *testNode {
-	cert, key := writeCertificate(m.t, m.t.TempDir())
-	n := m.newNode("node1").start("--bootstrap", "--tls-cert", cert, "--tls-key", key)
-	time.Sleep(3 * time.Second) // Let the node start and elect itself. awaitReady cannot be used with HTTPS.
+func startHTTPSNode(m *apptest.Machine) *apptest.Node {
+	cert, key := apptest.WriteCertificate(m.T, m.T.TempDir())
+	n := m.NewNode("node1").Start("--bootstrap", "--tls-cert", cert, "--tls-key", key)
+	time.Sleep(3 * time.Second) // Let the node start and elect itself. AwaitReady cannot be used with HTTPS.
 	return n
 }
 
 // sendOverStrictTLS sends a request, with CRLF for each newline, on a new connection. A read from the connection fails
 // if the node closes it without close_notify.
-func (n *testNode) sendOverStrictTLS(request string) net.Conn {
-	conn := testkit.RequireCloseNotify(n.machine.connect(n.addr()))
+func sendOverStrictTLS(n *apptest.Node, request string) net.Conn {
+	conn := testkit.RequireCloseNotify(n.Machine.Connect(n.Addr()))
 	_, err := io.WriteString(conn, strings.ReplaceAll(request, "\n", "\r\n"))
-	require.NoError(n.t, err)
+	require.NoError(n.T, err)
 	return conn
 }
 
 func TestHTTPSConnectionsEndWithCloseNotify(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		n := m.startHTTPSNode()
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		n := startHTTPSNode(m)
 
 		for reasonToClose, request := range map[string]string{
 			"HTTP/1.0":          "GET /v1/kv HTTP/1.0\n\n",
@@ -44,7 +45,7 @@ func TestHTTPSConnectionsEndWithCloseNotify(t *testing.T) {
 			"header timeout":    "",
 			"unread body":       "PUT /unknown HTTP/1.1\nHost: localhost\nContent-Length: 9000000\n\n",
 		} {
-			conn := n.sendOverStrictTLS(request)
+			conn := sendOverStrictTLS(n, request)
 
 			_, err := io.ReadAll(conn)
 			assert.NoError(t, err, reasonToClose)
@@ -55,16 +56,16 @@ func TestHTTPSConnectionsEndWithCloseNotify(t *testing.T) {
 // A node serves simple GET and POST requests with its own small HTTP server, the fast path, and hands other requests
 // to net/http. Both servers must send the alert.
 func TestShutdownEndsHTTPSConnectionsWithCloseNotify(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		n := m.startHTTPSNode()
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		n := startHTTPSNode(m)
 		conns := map[string]net.Conn{
-			"idle on the fast path": n.sendOverStrictTLS("GET /healthz HTTP/1.1\nHost: localhost\n\n"),
-			"idle in net/http":      n.sendOverStrictTLS("HEAD /healthz HTTP/1.1\nHost: localhost\n\n"),
-			"watch":                 n.sendOverStrictTLS("GET /v1/kv?watch=true HTTP/1.1\nHost: localhost\n\n"),
+			"idle on the fast path": sendOverStrictTLS(n, "GET /healthz HTTP/1.1\nHost: localhost\n\n"),
+			"idle in net/http":      sendOverStrictTLS(n, "HEAD /healthz HTTP/1.1\nHost: localhost\n\n"),
+			"watch":                 sendOverStrictTLS(n, "GET /v1/kv?watch=true HTTP/1.1\nHost: localhost\n\n"),
 		}
 		time.Sleep(time.Second) // Let the node answer the health checks and start the watch.
 
-		n.shutDown()
+		n.ShutDown()
 
 		for name, conn := range conns {
 			_, err := io.ReadAll(conn)

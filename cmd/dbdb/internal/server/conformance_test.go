@@ -1,4 +1,4 @@
-package main
+package server_test
 
 import (
 	"bufio"
@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"dbdb/cmd/dbdb/internal/apptest"
 	"dbdb/kvstore/cluster"
 	"dbdb/tests/testkit"
 
@@ -29,7 +30,7 @@ import (
 
 // wire is one way to send raw HTTP to a node: with or without TLS, a token and extra headers.
 type wire struct {
-	*machine
+	*apptest.Machine
 	https, token bool
 	headers      string   // sent with every request
 	clientFlags  []string // passed to both commands and nodes
@@ -55,7 +56,7 @@ const (
 func onEveryWire(t *testing.T, test func(*testing.T, wire)) {
 	for name, w := range wires {
 		t.Run(name, func(t *testing.T) {
-			inVirtualTime(t, func(t *testing.T, m *machine) { test(t, w.on(m)) })
+			apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) { test(t, w.on(m)) })
 		})
 	}
 }
@@ -64,7 +65,7 @@ func onEveryWire(t *testing.T, test func(*testing.T, wire)) {
 // matters.
 func onEveryRealWire(t *testing.T, test func(*testing.T, wire)) {
 	for name, w := range wires {
-		t.Run(name, func(t *testing.T) { test(t, w.on(realMachine(t))) })
+		t.Run(name, func(t *testing.T) { test(t, w.on(apptest.RealMachine(t))) })
 	}
 }
 
@@ -72,15 +73,15 @@ func onEveryRealWire(t *testing.T, test func(*testing.T, wire)) {
 const wireToken = "secret-4f1c9a7e4f1c"
 
 // on returns the wire for a machine. It creates the certificate and token files, and adds the flags that name them.
-func (w wire) on(m *machine) wire {
-	w.machine = m
+func (w wire) on(m *apptest.Machine) wire {
+	w.Machine = m
 	if w.https {
-		cert, key := writeCertificate(w.t, w.t.TempDir())
+		cert, key := apptest.WriteCertificate(w.T, w.T.TempDir())
 		w.clientFlags = []string{"--tls-ca", cert}
 		w.nodeFlags = []string{"--tls-cert", cert, "--tls-key", key}
 	}
 	if w.token {
-		file := testkit.TempFile(w.t, "tokens", wireToken)
+		file := testkit.TempFile(w.T, "tokens", wireToken)
 		w.clientFlags = append(w.clientFlags, "--token-file", file)
 	}
 	w.nodeFlags = append(w.nodeFlags, w.clientFlags...)
@@ -88,15 +89,15 @@ func (w wire) on(m *machine) wire {
 }
 
 // start starts a node, and waits until it is ready.
-func (w wire) start(name string, args ...string) *testNode {
-	n := w.newNode(name)
+func (w wire) start(name string, args ...string) *apptest.Node {
+	n := w.NewNode(name)
 	if slices.Contains(args, "--bootstrap") {
-		args = append(args, peersFlag(n)) // A node that lists itself does not listen for 2 s.
+		args = append(args, apptest.PeersFlag(n)) // A node that lists itself does not listen for 2 s.
 	}
-	n.start(append(args, w.nodeFlags...)...)
-	w.t.Cleanup(n.shutDown)
-	n.awaitLog(" starts")
-	testkit.Eventually(w.t, name+" is ready", func() bool {
+	n.Start(append(args, w.nodeFlags...)...)
+	w.T.Cleanup(n.ShutDown)
+	n.AwaitLog(" starts")
+	testkit.Eventually(w.T, name+" is ready", func() bool {
 		return w.call(n, "GET /readyz", "").StatusCode == http.StatusOK
 	})
 	return n
@@ -107,8 +108,8 @@ type halfCloser interface {
 	CloseWrite() error
 }
 
-func (w wire) open(n *testNode) (halfCloser, error) {
-	conn, err := w.dial(w.t.Context(), n.addr())
+func (w wire) open(n *apptest.Node) (halfCloser, error) {
+	conn, err := w.Dial(w.T.Context(), n.Addr())
 	if err != nil {
 		return nil, err
 	}
@@ -167,16 +168,16 @@ func exchange(conn halfCloser, request string, halfClose bool) (wireResponse, er
 	return wireResponse{resp, string(body)}, err
 }
 
-func (w wire) send(n *testNode, request string, halfClose bool) wireResponse {
+func (w wire) send(n *apptest.Node, request string, halfClose bool) wireResponse {
 	conn, err := w.open(n)
-	require.NoError(w.t, err)
+	require.NoError(w.T, err)
 	defer conn.Close()
 	resp, err := exchange(conn, request, halfClose)
-	require.NoError(w.t, err, "%.120q", request)
+	require.NoError(w.T, err, "%.120q", request)
 	return resp
 }
 
-func (w wire) call(n *testNode, line, body string) wireResponse {
+func (w wire) call(n *apptest.Node, line, body string) wireResponse {
 	return w.send(n, w.request(line, body), keepOpen)
 }
 
@@ -195,7 +196,7 @@ func TestHTTPAuthSchemeIsCaseInsensitive(t *testing.T) {
 	}
 	for _, name := range []string{"token", "token-tls"} {
 		t.Run(name, func(t *testing.T) {
-			inVirtualTime(t, func(t *testing.T, m *machine) {
+			apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
 				w := wires[name].on(m)
 				n := w.start("node1", "--bootstrap")
 				w.headers = "" // Drop the wire's own Authorization header.
@@ -238,8 +239,8 @@ func TestHTTPHalfClosedWatchGetsTheStateAndEnds(t *testing.T) {
 
 func TestHTTPHalfCloseStillWaitsForALeader(t *testing.T) {
 	onEveryWire(t, func(t *testing.T, w wire) {
-		n := w.newNode("node2").start(append(w.nodeFlags, "--join", w.freeAddr())...)
-		defer n.shutDown()
+		n := w.NewNode("node2").Start(append(w.nodeFlags, "--join", w.FreeAddr())...)
+		defer n.ShutDown()
 		time.Sleep(5 * time.Second) // During a node's first seconds, requests wait longer.
 
 		begin := time.Now()
@@ -318,9 +319,9 @@ func TestHTTPOptionsReportsReadiness(t *testing.T) {
 		resp := w.send(leader, haproxyCheck, keepOpen)
 		assert.Equal(t, http.StatusOK, resp.StatusCode)
 
-		joining := w.newNode("node2").start(append(w.nodeFlags, "--join", w.freeAddr())...)
-		defer joining.shutDown()
-		joining.awaitLog(" starts")
+		joining := w.NewNode("node2").Start(append(w.nodeFlags, "--join", w.FreeAddr())...)
+		defer joining.ShutDown()
+		joining.AwaitLog(" starts")
 		resp = w.send(joining, haproxyCheck, keepOpen)
 		assert.Equal(t, http.StatusServiceUnavailable, resp.StatusCode)
 	})
@@ -387,7 +388,7 @@ func TestHTTPReadChecksIfMatch(t *testing.T) {
 func TestHTTPRedirectKeepsKeyAndQuery(t *testing.T) {
 	onEveryWire(t, func(t *testing.T, w wire) {
 		node1 := w.start("node1", "--bootstrap")
-		node2 := w.start("node2", "--join", node1.addr())
+		node2 := w.start("node2", "--join", node1.Addr())
 		scheme := "http://"
 		if w.https {
 			scheme = "https://"
@@ -406,7 +407,7 @@ func TestHTTPRedirectKeepsKeyAndQuery(t *testing.T) {
 		} {
 			resp := w.call(node2, line, "")
 			assert.Equal(t, http.StatusTemporaryRedirect, resp.StatusCode, "%s: %s", line, resp.text)
-			assert.Equal(t, scheme+node1.addr()+want, resp.Header.Get("Location"))
+			assert.Equal(t, scheme+node1.Addr()+want, resp.Header.Get("Location"))
 		}
 	})
 }
@@ -444,7 +445,7 @@ func TestHTTPMetricsCountEveryRead(t *testing.T) {
 		}
 
 		before := reads()
-		code, _, stderr := w.runOnce(nil, append([]string{"get", "x", "--http", n.addr()}, w.clientFlags...)...)
+		code, _, stderr := w.RunOnce(nil, append([]string{"get", "x", "--http", n.Addr()}, w.clientFlags...)...)
 		require.Zero(t, code, stderr)
 		assert.Greater(t, reads(), before, "dbdb get must count as a read")
 	})
@@ -473,7 +474,7 @@ func TestHTTPShutdownAnswersEveryConnection(t *testing.T) {
 							return err
 						}
 						if answered.Add(1) == 20 {
-							n.stop()
+							n.Stop()
 						}
 					}
 				})

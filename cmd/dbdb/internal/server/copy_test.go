@@ -1,10 +1,13 @@
-package main
+package server_test
 
 import (
 	"net"
 	"strings"
 	"testing"
 	"time"
+
+	"dbdb/cmd/dbdb/internal/app"
+	"dbdb/cmd/dbdb/internal/apptest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -13,73 +16,73 @@ import (
 // This file tests that a copy of a member's data directory does not run as that member.
 
 func TestOtherTokensDoNotHideTheRunningOriginal(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, node2 := m.stoppedPair()
-		copied := node2.clone()
-		startAll([]*testNode{node1, node2}, "--token-file", writeKey(t))
-		node2.awaitReady()
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, node2 := m.StoppedPair()
+		copied := node2.Clone()
+		apptest.StartAll([]*apptest.Node{node1, node2}, "--token-file", apptest.WriteKey(t))
+		node2.AwaitReady()
 
-		copied.start(node2.movedFlag(), "--token-file", writeKey(t))
+		copied.Start(node2.MovedFlag(), "--token-file", apptest.WriteKey(t))
 
-		assert.Equal(t, exitData, copied.awaitExit())
-		assert.Contains(t, copied.log.String(), "node2 is already running at "+node2.raftAddr())
+		assert.Equal(t, app.ExitData, copied.AwaitExit())
+		assert.Contains(t, copied.Log.String(), "node2 is already running at "+node2.RaftAddr())
 	})
 }
 
 func TestMemberRefusesAnotherRaftPortWithoutMovedFrom(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		_, node2 := m.stoppedPair()
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		_, node2 := m.StoppedPair()
 
-		copied := node2.clone().start()
+		copied := node2.Clone().Start()
 
-		copied.awaitFailure(exitData, "%s belongs to the member at %s, but the flags put this node at %s. "+
+		copied.AwaitFailure(app.ExitData, "%s belongs to the member at %s, but the flags put this node at %s. "+
 			"If the node has moved, add --moved-from %[2]s. If all nodes have moved, also list their new HTTP addresses in --peers. "+
 			"If the directory is a copy, do not start it, "+
 			"because it could take over the original's cluster: "+
 			`save its keys with "dbdb export --data-dir %[1]s --to <file>". `+
 			`"dbdb diff" compares that file with a cluster, and "dbdb import --copy" fills another cluster with it`,
-			copied.dir, node2.raftAddr(), copied.raftAddr())
+			copied.Dir, node2.RaftAddr(), copied.RaftAddr())
 	})
 }
 
 func TestMemberRefusesAnotherExplicitHostWithoutMovedFrom(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		_, node2 := m.stoppedPair()
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		_, node2 := m.StoppedPair()
 
 		for _, flag := range []string{"--bind", "--advertise-host"} {
-			node2.start(flag, otherHost.String())
+			node2.Start(flag, apptest.OtherHost.String())
 
-			assert.Equal(t, exitData, node2.awaitExit(), flag)
-			assert.Contains(t, node2.log.String(), "add --moved-from "+node2.raftAddr())
+			assert.Equal(t, app.ExitData, node2.AwaitExit(), flag)
+			assert.Contains(t, node2.Log.String(), "add --moved-from "+node2.RaftAddr())
 		}
 	})
 }
 
 func TestFlagsThatKeepTheRaftAddressNeedNoMovedFrom(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, node2 := m.newPair()
-		node2.httpPort = m.freePort()
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, node2 := m.NewPair()
+		node2.HTTPPort = m.FreePort()
 
 		for _, flag := range []string{"--bind=127.0.0.1", "--advertise-host=LOCALHOST", "--bind=0.0.0.0"} {
-			node2.shutDown()
-			node2.start(flag).awaitReady()
-			checkServing(t, node2, node1)
+			node2.ShutDown()
+			node2.Start(flag).AwaitReady()
+			apptest.CheckServing(t, node2, node1)
 		}
 	})
 }
 
 func TestLeftoverMovedFromDoesNotLetACopyRun(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, node2 := m.stoppedPair()
-		node1.start()
-		moved := node2.clone().start(node2.movedFlag())
-		moved.awaitLog(addressUpdated)
-		checkServing(t, moved)
-		shutDownAll(node1, moved)
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, node2 := m.StoppedPair()
+		node1.Start()
+		moved := node2.Clone().Start(node2.MovedFlag())
+		moved.AwaitLog(addressUpdated)
+		apptest.CheckServing(t, moved)
+		apptest.ShutDownAll(node1, moved)
 
-		copied := moved.clone().start(node2.movedFlag())
+		copied := moved.Clone().Start(node2.MovedFlag())
 
-		assert.Equal(t, exitData, copied.awaitExit())
+		assert.Equal(t, app.ExitData, copied.AwaitExit())
 	})
 }
 
@@ -88,44 +91,44 @@ func TestLeftoverMovedFromDoesNotLetACopyRun(t *testing.T) {
 func TestCopiesThatListEachOtherElectALeaderOnlyWithMovedFrom(t *testing.T) {
 	for name, hasFlag := range map[string]bool{"without the flag": false, "with the flag": true} {
 		t.Run(name, func(t *testing.T) {
-			inVirtualTime(t, func(t *testing.T, m *machine) {
-				node1, node2, node3 := m.newTrio()
-				nodes := []*testNode{node1, node2, node3}
-				shutDownAll(nodes...)
+			apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+				node1, node2, node3 := m.NewTrio()
+				nodes := []*apptest.Node{node1, node2, node3}
+				apptest.ShutDownAll(nodes...)
 				staging := *m
-				staging.listen = func(addr string) (net.Listener, error) {
-					return m.listen(strings.Replace(addr, "0.0.0.0", otherHost.String(), 1))
+				staging.Listen = func(addr string) (net.Listener, error) {
+					return m.Listen(strings.Replace(addr, "0.0.0.0", apptest.OtherHost.String(), 1))
 				}
-				peers := strings.ReplaceAll(peersFlag(nodes...), "localhost", otherHost.String())
+				peers := strings.ReplaceAll(apptest.PeersFlag(nodes...), "localhost", apptest.OtherHost.String())
 
 				for _, n := range nodes {
 					flags := []string{"--bind=0.0.0.0", peers}
 					if hasFlag {
-						flags = append(flags, n.movedFlag())
+						flags = append(flags, n.MovedFlag())
 					}
-					n.machine = &staging
-					n.start(flags...)
+					n.Machine = &staging
+					n.Start(flags...)
 				}
 
 				time.Sleep(20 * time.Second)
-				logs := node1.log.String() + node2.log.String() + node3.log.String()
+				logs := node1.Log.String() + node2.Log.String() + node3.Log.String()
 				assert.Equal(t, hasFlag, strings.Contains(logs, "leads term"))
-				assert.Empty(t, node1.code, "node1 must still run")
+				assert.Empty(t, node1.Code, "node1 must still run")
 			})
 		})
 	}
 }
 
 func TestRecoverOfARunningNodesCopyAdvisesAnExport(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		_, node2 := m.newPair()
-		copied := node2.clone()
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		_, node2 := m.NewPair()
+		copied := node2.Clone()
 
-		code, _, stderr := copied.runRecover("--yes")
+		code, _, stderr := copied.RunRecover("--yes")
 
-		require.Equal(t, exitData, code)
+		require.Equal(t, app.ExitData, code)
 		assert.Equal(t, "dbdb: node2 cannot be recovered: it is running, so this directory is a copy. Nothing was changed. "+
-			`Do not start the copy: save its keys with "dbdb export --data-dir `+copied.dir+` --to <file>". `+
+			`Do not start the copy: save its keys with "dbdb export --data-dir `+copied.Dir+` --to <file>". `+
 			`"dbdb diff" compares that file with a cluster, and "dbdb import --copy" fills another cluster with it`+"\n", stderr)
 	})
 }

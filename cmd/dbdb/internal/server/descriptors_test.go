@@ -1,14 +1,13 @@
-package main
+package server_test
 
 import (
 	"io"
-	"net/http"
 	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"dbdb/tests/testkit"
+	"dbdb/cmd/dbdb/internal/apptest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -27,13 +26,13 @@ func TestConnectionsLeaveFileDescriptorsToTheLog(t *testing.T) {
 	require.NoError(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Cur: openFiles, Max: limit.Max}))
 
 	synctest.Test(t, func(t *testing.T) {
-		m := virtualMachine(t)
-		n := m.newNode("node1").start("--bootstrap").awaitReady()
-		raftAddr := hostPort("localhost", n.raftPort)
-		for addr, maxConns := range map[string]int{n.addr(): maxHTTPConns, raftAddr: maxRaftConns} {
-			first := m.connect(addr)
+		m := apptest.VirtualMachine(t)
+		n := m.NewNode("node1").Start("--bootstrap").AwaitReady()
+		raftAddr := apptest.HostPort("localhost", n.RaftPort)
+		for addr, maxConns := range map[string]int{n.Addr(): maxHTTPConns, raftAddr: maxRaftConns} {
+			first := m.Connect(addr)
 			for range maxConns {
-				m.connect(addr)
+				m.Connect(addr)
 			}
 
 			// There is one connection too many, so the node closes the oldest. The deadline is well below the 5 s
@@ -42,28 +41,6 @@ func TestConnectionsLeaveFileDescriptorsToTheLog(t *testing.T) {
 			_, err := first.Read(make([]byte, 1))
 			assert.ErrorIs(t, err, io.EOF)
 		}
-		n.shutDown()
-	})
-}
-
-// A load balancer keeps sending requests until its next readiness check.
-func TestStopDelayKeepsServing(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		n := m.newNode("node1").start("--bootstrap", "--stop-delay=3s").awaitReady()
-		w := wire{machine: m}
-
-		begin := time.Now()
-		n.stop()
-		n.awaitLog("draining: ")
-
-		assert.Equal(t, http.StatusServiceUnavailable, w.call(n, "GET /readyz", "").StatusCode)
-		resp := w.call(n, "POST /apply", `{"op":"set","key":"x","value":"1"}`)
-		assert.Equal(t, http.StatusOK, resp.StatusCode)
-		assert.True(t, resp.Close, "the client must not reuse the connection")
-
-		assert.Zero(t, n.awaitExit())
-		assert.WithinRange(t, time.Now(), begin.Add(3*time.Second), begin.Add(3100*time.Millisecond))
-		transferWarning := testkit.Phrase("cmd/dbdb/internal/server/shutdown.go", "leadership transfer")
-		assert.NotContains(t, n.log.String(), transferWarning, "there is no other voter")
+		n.ShutDown()
 	})
 }

@@ -5,12 +5,11 @@ import (
 	"fmt"
 )
 
-// Callers classify the errors of Run and Recover with errors.Is, using these errors and the errors of package wal.
+// Callers classify the errors of Run with errors.Is, using these errors and the errors of package wal.
 var (
-	ErrConfig       = errors.New("the configuration cannot work")
-	ErrListen       = errors.New("cannot listen")
-	ErrData         = errors.New("the data directory cannot be used")
-	ErrNotConfirmed = errors.New("nothing was changed: add --yes to proceed")
+	ErrConfig = errors.New("the configuration cannot work")
+	ErrListen = errors.New("cannot listen")
+	ErrData   = errors.New("the data directory cannot be used")
 )
 
 // ErrAbort, as the cause of Run's context, skips the graceful shutdown.

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"dbdb/cmd/dbdb/internal/replay"
 	"dbdb/raft"
 	"dbdb/raft/wal"
 )
@@ -134,7 +135,7 @@ func (t formingTransport) InstallSnapshot(to raft.NodeID, a raft.InstallSnapshot
 // (thesis §4.1). This larger step is safe too: the founder is the only old voter, and it has durably
 // left the old configuration before any other node can learn of the new one.
 func promoteTogether(dir *wal.Dir, restored raft.Restored, learners []raft.NodeID) (raft.Restored, error) {
-	c := configurationOf(restored)
+	c := replay.Configuration(restored)
 	c.Members = slices.Clone(c.Members)
 	for _, id := range learners {
 		k := slices.IndexFunc(c.Members, func(m raft.Member) bool { return m.ID == id })
@@ -143,7 +144,7 @@ func promoteTogether(dir *wal.Dir, restored raft.Restored, learners []raft.NodeI
 		}
 		c.Members[k].Role = raft.Voter
 	}
-	last, _ := lastEntry(restored)
+	last, _ := replay.LastEntry(restored)
 	term := restored.Term + 1
 	entry := raft.Entry{Index: last + 1, Term: term, Kind: raft.EntryConfiguration, Data: c.Encode()}
 	save := raft.Save{Seq: 1, Term: term, Entries: []raft.Entry{entry}}

@@ -16,14 +16,15 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
-
 	"dbdb/cmd/dbdb/dbdbtest"
+	"dbdb/cmd/dbdb/internal/recovery"
 	"dbdb/cmd/dbdb/internal/server"
 	"dbdb/rpc"
 	"dbdb/tests/simdisk"
 	"dbdb/tests/testkit"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // These tests cover a new cluster while it is forming. Its founder, node1, has created it, but must reject
@@ -368,9 +369,9 @@ func TestRecoverEndsTheFormation(t *testing.T) {
 			for _, n := range c.Nodes {
 				n.Stop()
 			}
-			cfg := server.RecoverConfig{DataDir: c.founder.Dir, Confirmed: true, Client: c.sender, Out: t.Output()}
+			cfg := recovery.Config{DataDir: c.founder.Dir, Confirmed: true, Client: c.sender, Out: t.Output()}
 
-			err := server.Recover(t.Context(), cfg)
+			err := recovery.Recover(t.Context(), cfg)
 
 			require.NoError(t, err)
 			assert.NoFileExists(t, filepath.Join(c.founder.Dir, "forming.json"))

@@ -1,4 +1,4 @@
-package main
+package server_test
 
 import (
 	"encoding/json"
@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"dbdb/cmd/dbdb/internal/app"
+	"dbdb/cmd/dbdb/internal/apptest"
 	"dbdb/httpapi/client"
 	"dbdb/kvstore/api"
 	"dbdb/tests/testkit"
@@ -21,53 +23,26 @@ import (
 
 // This file tests when a node halts, when it must not, and what a halted node does.
 
-// longAfter is enough time for every node to call its peers several times.
-const longAfter = 5 * time.Second
-
-// awaitHalt waits until the node has logged a halt for this reason, and returns what its status says.
-func (n *testNode) awaitHalt(reason string) string {
-	n.t.Helper()
-	n.awaitLog(`level=ERROR msg="` + n.name + " has halted")
-	halted := n.status().Halted
-	require.Contains(n.t, halted, reason)
-	return halted
-}
-
-// overruleFlag keeps another node from halting for the cluster of n.
-func (n *testNode) overruleFlag() string { return "--overrule=" + n.status().Cluster }
-
 // pastedOverrule returns the flag that a halted node suggests.
-func (n *testNode) pastedOverrule() []string {
-	return strings.Fields(regexp.MustCompile(`--overrule \w+`).FindString(n.status().Halted))
-}
-
-// requireFirstWriteFails sends a write as soon as the node accepts a connection.
-func (n *testNode) requireFirstWriteFails() {
-	n.t.Helper()
-	var status int
-	var body string
-	for ; status == 0; time.Sleep(time.Millisecond) {
-		status, body = n.call("PUT", "/v1/kv/x", "lost")
-	}
-	require.Equal(n.t, http.StatusServiceUnavailable, status, body)
-	require.Contains(n.t, body, n.name+" has halted")
+func pastedOverrule(n *apptest.Node) []string {
+	return strings.Fields(regexp.MustCompile(`--overrule \w+`).FindString(n.Status().Halted))
 }
 
 // accidentalFounder returns a stopped trio whose node1 has lost its data, and now serves a second cluster.
-func (m *machine) accidentalFounder(flags ...string) (node1, node2, node3 *testNode) {
-	node1, node2, node3 = m.newTrio()
-	checkServing(m.t, node2)
-	shutDownAll(node1, node2, node3)
-	loseData(node1)
-	checkServing(m.t, node1.start(append(flags, "--bootstrap")...).awaitReady())
+func accidentalFounder(m *apptest.Machine, flags ...string) (node1, node2, node3 *apptest.Node) {
+	node1, node2, node3 = m.NewTrio()
+	apptest.CheckServing(m.T, node2)
+	apptest.ShutDownAll(node1, node2, node3)
+	apptest.LoseData(node1)
+	apptest.CheckServing(m.T, node1.Start(append(flags, "--bootstrap")...).AwaitReady())
 	return node1, node2, node3
 }
 
 // recoveredTrio returns a stopped trio whose node3 was recovered, and serves.
-func (m *machine) recoveredTrio() (node1, node2, node3 *testNode) {
-	node1, node2, node3 = m.servingTrio()
-	shutDownAll(node1, node2, node3)
-	node3.recoverAlone()
+func recoveredTrio(m *apptest.Machine) (node1, node2, node3 *apptest.Node) {
+	node1, node2, node3 = m.ServingTrio()
+	apptest.ShutDownAll(node1, node2, node3)
+	node3.RecoverAlone()
 	return node1, node2, node3
 }
 
@@ -76,14 +51,14 @@ func (m *machine) recoveredTrio() (node1, node2, node3 *testNode) {
 func TestRequestsAndJoinsOutlastTheFoundersListening(t *testing.T) {
 	for _, asked := range []int{0, 1} {
 		t.Run([]string{"at the founder", "at the joining node"}[asked], func(t *testing.T) {
-			inVirtualTime(t, func(t *testing.T, m *machine) {
-				nodes := m.newNodes(2)
+			apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+				nodes := m.NewNodes(2)
 				begin := time.Now()
-				nodes[0].start("--bootstrap")
-				nodes[1].start("--join", nodes[0].addr())
+				nodes[0].Start("--bootstrap")
+				nodes[1].Start("--join", nodes[0].Addr())
 				time.Sleep(time.Millisecond)
 
-				checkServing(t, nodes[asked], nodes[1-asked])
+				apptest.CheckServing(t, nodes[asked], nodes[1-asked])
 
 				assert.WithinRange(t, time.Now(), begin.Add(2*time.Second), begin.Add(2500*time.Millisecond))
 			})
@@ -92,11 +67,11 @@ func TestRequestsAndJoinsOutlastTheFoundersListening(t *testing.T) {
 }
 
 func TestFounderInItsOwnPeersDoesNotListen(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		n := m.newNode("node1")
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		n := m.NewNode("node1")
 		begin := time.Now()
 
-		n.start("--bootstrap", peersFlag(n)).awaitReady()
+		n.Start("--bootstrap", apptest.PeersFlag(n)).AwaitReady()
 
 		assert.Less(t, time.Since(begin), time.Second)
 	})
@@ -104,57 +79,57 @@ func TestFounderInItsOwnPeersDoesNotListen(t *testing.T) {
 
 // The survivor of a pair cannot lead, and has long slowed down its calls.
 func TestWipedFounderCreatesNoClusterIfAMemberCallsIt(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, _ := m.newPair()
-		node1.shutDown()
-		loseData(node1)
-		time.Sleep(longAfter)
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, _ := m.NewPair()
+		node1.ShutDown()
+		apptest.LoseData(node1)
+		time.Sleep(apptest.LongAfter)
 
-		node1.start("--bootstrap").requireFirstWriteFails()
+		node1.Start("--bootstrap").RequireFirstWriteFails()
 
-		node1.awaitHalt("creates no cluster, because node2 of cluster ")
-		node1.shutDown()
-		assert.Empty(t, node1.identity().Cluster)
+		node1.AwaitHalt("creates no cluster, because node2 of cluster ")
+		node1.ShutDown()
+		assert.Empty(t, node1.Identity().Cluster)
 	})
 }
 
 // A recovery begins with "stop all nodes", which must not found the empty cluster.
 func TestWipedFounderStaysHaltedUntilItRestarts(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, node2 := m.newPair()
-		node1.shutDown()
-		loseData(node1)
-		node1.start("--bootstrap").awaitHalt("creates no cluster")
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, node2 := m.NewPair()
+		node1.ShutDown()
+		apptest.LoseData(node1)
+		node1.Start("--bootstrap").AwaitHalt("creates no cluster")
 
-		node2.shutDown()
-		time.Sleep(longAfter)
-		node1.requireFirstWriteFails()
+		node2.ShutDown()
+		time.Sleep(apptest.LongAfter)
+		node1.RequireFirstWriteFails()
 
-		node1.shutDown()
-		checkServing(t, node1.start("--bootstrap").awaitReady())
+		node1.ShutDown()
+		apptest.CheckServing(t, node1.Start("--bootstrap").AwaitReady())
 	})
 }
 
 func TestOverruleLetsAFounderIgnoreThatCluster(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, node2, _ := m.newTrio()
-		node1.shutDown()
-		loseData(node1)
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, node2, _ := m.NewTrio()
+		node1.ShutDown()
+		apptest.LoseData(node1)
 
-		node1.start("--bootstrap", node2.overruleFlag())
+		node1.Start("--bootstrap", node2.OverruleFlag())
 
-		time.Sleep(longAfter)
-		checkServing(t, node1)
+		time.Sleep(apptest.LongAfter)
+		apptest.CheckServing(t, node1)
 	})
 }
 
 func TestLoneAccidentalFounderHaltsWhenAnyMemberCalls(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, node2, _ := m.accidentalFounder()
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, node2, _ := accidentalFounder(m)
 
-		node2.start()
+		node2.Start()
 
-		halted := node1.awaitHalt("it seems to have started a second cluster by accident")
+		halted := node1.AwaitHalt("it seems to have started a second cluster by accident")
 		assert.Contains(t, halted, `Save its 1 key with "dbdb export --data-dir`)
 	})
 }
@@ -162,19 +137,19 @@ func TestLoneAccidentalFounderHaltsWhenAnyMemberCalls(t *testing.T) {
 func TestGrownOrJumpedClusterHaltsOnlyWhenALeaderCalls(t *testing.T) {
 	for name, hasJumped := range map[string]bool{"grown": false, "jumped": true} {
 		t.Run(name, func(t *testing.T) {
-			inVirtualTime(t, func(t *testing.T, m *machine) {
-				node1, node2, node3 := m.accidentalFounder("--advance-index=" + strconv.FormatBool(hasJumped))
+			apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+				node1, node2, node3 := accidentalFounder(m, "--advance-index="+strconv.FormatBool(hasJumped))
 				if !hasJumped {
-					node1.growBy("node4")
+					node1.GrowBy("node4")
 				}
 
-				node2.start()
-				time.Sleep(longAfter)
-				checkServing(t, node1)
-				assert.Contains(t, node1.status().SplitBrain, "its peer node2 is in cluster ")
+				node2.Start()
+				time.Sleep(apptest.LongAfter)
+				apptest.CheckServing(t, node1)
+				assert.Contains(t, node1.Status().SplitBrain, "its peer node2 is in cluster ")
 
-				node3.start()
-				node1.awaitHalt("by accident")
+				node3.Start()
+				node1.AwaitHalt("by accident")
 			})
 		})
 	}
@@ -182,106 +157,106 @@ func TestGrownOrJumpedClusterHaltsOnlyWhenALeaderCalls(t *testing.T) {
 
 // The founder is its cluster's only member until a peer joins, but it has not created that cluster alone.
 func TestForgottenNodeDoesNotStopAClusterThatIsForming(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, forgotten := m.newPair()
-		node1.shutDown()
-		loseData(node1)
-		nodes := []*testNode{node1, m.newNode("node4"), m.newNode("node5")}
-		peers := peersFlag(nodes...)
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, forgotten := m.NewPair()
+		node1.ShutDown()
+		apptest.LoseData(node1)
+		nodes := []*apptest.Node{node1, m.NewNode("node4"), m.NewNode("node5")}
+		peers := apptest.PeersFlag(nodes...)
 		for _, n := range nodes[1:] {
-			n.machine = m.unableToReach(node1.raftAddr())
+			n.Machine = m.UnableToReach(node1.RaftAddr())
 		}
-		startAll(nodes, peers)
-		node1.awaitLog("started a new cluster")
-		time.Sleep(longAfter)
+		apptest.StartAll(nodes, peers)
+		node1.AwaitLog("started a new cluster")
+		time.Sleep(apptest.LongAfter)
 
-		assert.Empty(t, node1.status().Halted)
-		assert.Contains(t, node1.status().SplitBrain, "its peer "+forgotten.name)
+		assert.Empty(t, node1.Status().Halted)
+		assert.Contains(t, node1.Status().SplitBrain, "its peer "+forgotten.Name)
 	})
 }
 
 // The other cluster's node3 has died without being removed, and this cluster's node3 has been given its address.
 func TestNamesakeOfAnUnrelatedClusterServesAgainWithOverruleAlone(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		unrelated, _, dead := m.newTrio()
-		dead.shutDown()
-		node1, _ := m.newPair()
-		node3 := dead.withDataDir(dead.dir+".new").start("--join", node1.addr())
-		node3.awaitHalt("If that cluster is unrelated, and only dials a reused address, leave it alone")
-		overrule := node3.pastedOverrule()
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		unrelated, _, dead := m.NewTrio()
+		dead.ShutDown()
+		node1, _ := m.NewPair()
+		node3 := dead.WithDataDir(dead.Dir+".new").Start("--join", node1.Addr())
+		node3.AwaitHalt("If that cluster is unrelated, and only dials a reused address, leave it alone")
+		overrule := pastedOverrule(node3)
 
-		node3.shutDown()
-		node3.start(overrule...).awaitReady()
+		node3.ShutDown()
+		node3.Start(overrule...).AwaitReady()
 
-		time.Sleep(longAfter)
-		checkServing(t, node3, node1)
-		checkServing(t, unrelated)
+		time.Sleep(apptest.LongAfter)
+		apptest.CheckServing(t, node3, node1)
+		apptest.CheckServing(t, unrelated)
 	})
 }
 
 // The old nodes look like forgotten nodes of an abandoned cluster here.
 func TestOneReusedAddressDoesNotStopATrio(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, node2, node3 := m.accidentalFounder()
-		others := node1.growBy("node4", "node5")
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, node2, node3 := accidentalFounder(m)
+		others := node1.GrowBy("node4", "node5")
 
-		revive(node2, node3)
+		apptest.Revive(node2, node3)
 
-		node1.awaitHalt("by accident")
-		checkServing(t, others...)
+		node1.AwaitHalt("by accident")
+		apptest.CheckServing(t, others...)
 	})
 }
 
 // The trio was started once on the wrong volumes, and its operator corrects that node by node.
 func TestRealClusterReturnsBesideAnAccidentalOne(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		nodes, peers := m.newPeers()
-		startAll(nodes, peers)
-		awaitOneCluster(t, nodes...)
-		shutDownAll(nodes...)
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		nodes, peers := m.NewPeers()
+		apptest.StartAll(nodes, peers)
+		apptest.AwaitOneCluster(t, nodes...)
+		apptest.ShutDownAll(nodes...)
 		for _, n := range nodes {
-			n.dir += ".wrong"
+			n.Dir += ".wrong"
 		}
-		startAll(nodes, peers)
-		awaitOneCluster(t, nodes[2], nodes[1], nodes[0])
+		apptest.StartAll(nodes, peers)
+		apptest.AwaitOneCluster(t, nodes[2], nodes[1], nodes[0])
 
 		for _, n := range slices.Backward(nodes) { // node1, which leads the accidental cluster, comes last.
-			n.shutDown()
-			n.withDataDir(strings.TrimSuffix(n.dir, ".wrong")).start(peers)
+			n.ShutDown()
+			n.WithDataDir(strings.TrimSuffix(n.Dir, ".wrong")).Start(peers)
 			time.Sleep(2 * time.Second)
 		}
 
 		for _, n := range nodes {
-			n.awaitReady().requireX("node1")
+			n.AwaitReady().RequireX("node1")
 		}
 	})
 }
 
 func TestReplacementWithASecondMemberDoesNotHaltForTheOldLeader(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, node2, node3 := m.accidentalFounder("--advance-index")
-		node1.growBy("node4")
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, node2, node3 := accidentalFounder(m, "--advance-index")
+		node1.GrowBy("node4")
 
-		revive(node2, node3)
+		apptest.Revive(node2, node3)
 
-		time.Sleep(longAfter)
-		checkServing(t, node1)
-		assert.NotEmpty(t, node1.status().SplitBrain)
+		time.Sleep(apptest.LongAfter)
+		apptest.CheckServing(t, node1)
+		assert.NotEmpty(t, node1.Status().SplitBrain)
 	})
 }
 
 func TestHaltedFounderReturnsAsANewMember(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, node2, node3 := m.accidentalFounder()
-		revive(node2, node3)
-		node1.awaitHalt("by accident")
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, node2, node3 := accidentalFounder(m)
+		apptest.Revive(node2, node3)
+		node1.AwaitHalt("by accident")
 
-		node1.shutDown()
-		node2.remove("node1")
-		require.NoError(t, os.Rename(node1.dir, node1.dir+".old"))
-		node1.start("--join", node2.addr())
+		node1.ShutDown()
+		node2.Remove("node1")
+		require.NoError(t, os.Rename(node1.Dir, node1.Dir+".old"))
+		node1.Start("--join", node2.Addr())
 
-		node1.awaitReady().requireX("node2")
+		node1.AwaitReady().RequireX("node2")
 	})
 }
 
@@ -290,132 +265,132 @@ func TestHaltedFounderReturnsAsANewMember(t *testing.T) {
 func TestReplacedMajorityHaltsBeforeItsFirstRequest(t *testing.T) {
 	for name, hasOtherTokens := range map[string]bool{"with the same tokens": false, "with other tokens": true} {
 		t.Run(name, func(t *testing.T) {
-			inVirtualTime(t, func(t *testing.T, m *machine) {
-				node1, node2, node3 := m.recoveredTrio()
+			apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+				node1, node2, node3 := recoveredTrio(m)
 				if hasOtherTokens {
-					node3.shutDown()
-					node3.start("--token-file", writeKey(t)).awaitReady()
+					node3.ShutDown()
+					node3.Start("--token-file", apptest.WriteKey(t)).AwaitReady()
 				}
 
-				startAll([]*testNode{node1, node2})
+				apptest.StartAll([]*apptest.Node{node1, node2})
 
-				for _, n := range []*testNode{node1, node2} {
-					n.requireFirstWriteFails()
-					n.awaitHalt("its cluster was replaced: node3 was recovered into cluster ")
-					assert.NotContains(t, n.log.String(), "is already a member", "Raft must not have started")
+				for _, n := range []*apptest.Node{node1, node2} {
+					n.RequireFirstWriteFails()
+					n.AwaitHalt("its cluster was replaced: node3 was recovered into cluster ")
+					assert.NotContains(t, n.Log.String(), "is already a member", "Raft must not have started")
 				}
-				node3.awaitReady()
+				node3.AwaitReady()
 			})
 		})
 	}
 }
 
 func TestServingMajorityHaltsWhenTheRecoveredNodeReturns(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, node2, node3 := m.recoveredTrio()
-		node3.shutDown()
-		revive(node1, node2)
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, node2, node3 := recoveredTrio(m)
+		node3.ShutDown()
+		apptest.Revive(node1, node2)
 
-		node3.start()
+		node3.Start()
 
-		node1.awaitHalt("its cluster was replaced")
-		node2.awaitHalt("its cluster was replaced")
-		node3.awaitReady().requireX("node3")
+		node1.AwaitHalt("its cluster was replaced")
+		node2.AwaitHalt("its cluster was replaced")
+		node3.AwaitReady().RequireX("node3")
 	})
 }
 
 func TestRecoveredNodeThatHasServedStartsAlthoughItsJoinLeadsToTheOldMajority(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, node2, node3 := m.recoveredTrio()
-		node3.shutDown()
-		revive(node1, node2)
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, node2, node3 := recoveredTrio(m)
+		node3.ShutDown()
+		apptest.Revive(node1, node2)
 
-		node3.start("--join", node1.addr())
+		node3.Start("--join", node1.Addr())
 
-		node1.awaitHalt("its cluster was replaced")
-		node2.awaitHalt("its cluster was replaced")
-		node3.awaitReady().requireX("node3")
+		node1.AwaitHalt("its cluster was replaced")
+		node2.AwaitHalt("its cluster was replaced")
+		node3.AwaitReady().RequireX("node3")
 	})
 }
 
 func TestSecondRecoveryRetiresBothOlderClusters(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, _, node3 := m.recoveredTrio()
-		node4 := node3.growBy("node4")[0]
-		shutDownAll(node3, node4)
-		node3.recoverAlone()
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, _, node3 := recoveredTrio(m)
+		node4 := node3.GrowBy("node4")[0]
+		apptest.ShutDownAll(node3, node4)
+		node3.RecoverAlone()
 
-		node1.start().awaitHalt("its cluster was replaced")
-		node4.start().awaitHalt("its cluster was replaced")
+		node1.Start().AwaitHalt("its cluster was replaced")
+		node4.Start().AwaitHalt("its cluster was replaced")
 	})
 }
 
 func TestOverruleUndoesAMistakenRecovery(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, node2, node3 := m.recoveredTrio()
-		old := []*testNode{node1, node2}
-		startAll(old)
-		node1.awaitHalt("replaced")
-		node2.awaitHalt("replaced")
-		overrule := node1.pastedOverrule()
-		shutDownAll(node1, node2, node3)
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, node2, node3 := recoveredTrio(m)
+		old := []*apptest.Node{node1, node2}
+		apptest.StartAll(old)
+		node1.AwaitHalt("replaced")
+		node2.AwaitHalt("replaced")
+		overrule := pastedOverrule(node1)
+		apptest.ShutDownAll(node1, node2, node3)
 
-		startAll(old, overrule...)
-		node1.awaitReady().requireX("node1")
+		apptest.StartAll(old, overrule...)
+		node1.AwaitReady().RequireX("node1")
 
-		shutDownAll(old...)
-		revive(old...) // The flag is needed only once.
+		apptest.ShutDownAll(old...)
+		apptest.Revive(old...) // The flag is needed only once.
 	})
 }
 
 func TestOverruleOfAnotherClusterUndoesNoHalt(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, _, _ := m.recoveredTrio()
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, _, _ := recoveredTrio(m)
 		const unrelated = "--overrule=0123abcd"
 
-		node1.start(unrelated).awaitHalt("replaced")
-		node1.shutDown()
-		node1.start(unrelated).awaitHalt("replaced")
+		node1.Start(unrelated).AwaitHalt("replaced")
+		node1.ShutDown()
+		node1.Start(unrelated).AwaitHalt("replaced")
 	})
 }
 
 // A virtual machine may be rolled back like this. Its node then tells the new cluster that it has left that cluster.
 func TestDirectoryFromBeforeTheRecoveryDoesNotRetireTheNewCluster(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, node2, node3 := m.servingTrio()
-		shutDownAll(node1, node2, node3)
-		before := node3.clone().dir
-		node3.recoverAlone()
-		others := node3.growBy("node4", "node5")
-		node3.shutDown()
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, node2, node3 := m.ServingTrio()
+		apptest.ShutDownAll(node1, node2, node3)
+		before := node3.Clone().Dir
+		node3.RecoverAlone()
+		others := node3.GrowBy("node4", "node5")
+		node3.ShutDown()
 
-		node3.withDataDir(before).start()
+		node3.WithDataDir(before).Start()
 
-		time.Sleep(longAfter)
-		checkServing(t, others...)
+		time.Sleep(apptest.LongAfter)
+		apptest.CheckServing(t, others...)
 	})
 }
 
 func TestRecoveredCopyOnTheOriginalsPortsHaltsItself(t *testing.T) {
 	for name, ranBefore := range map[string]bool{"at its first start": false, "after it ran on other ports": true} {
 		t.Run(name, func(t *testing.T) {
-			inVirtualTime(t, func(t *testing.T, m *machine) {
-				node1, node2, node3 := m.servingTrio()
-				shutDownAll(node1, node2, node3)
-				copied := node3.clone()
-				code, _, stderr := copied.runRecover("--yes")
+			apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+				node1, node2, node3 := m.ServingTrio()
+				apptest.ShutDownAll(node1, node2, node3)
+				copied := node3.Clone()
+				code, _, stderr := copied.RunRecover("--yes")
 				require.Zero(t, code, stderr)
-				revive(node1, node2)
+				apptest.Revive(node1, node2)
 				if ranBefore {
-					checkServing(t, copied.start().awaitReady())
-					copied.shutDown()
+					apptest.CheckServing(t, copied.Start().AwaitReady())
+					copied.ShutDown()
 				}
 
-				node3.withDataDir(copied.dir).start().requireFirstWriteFails()
+				node3.WithDataDir(copied.Dir).Start().RequireFirstWriteFails()
 
-				node3.awaitHalt("another cluster counts it as a member")
-				time.Sleep(longAfter)
-				checkServing(t, node1, node2)
+				node3.AwaitHalt("another cluster counts it as a member")
+				time.Sleep(apptest.LongAfter)
+				apptest.CheckServing(t, node1, node2)
 			})
 		})
 	}
@@ -424,73 +399,73 @@ func TestRecoveredCopyOnTheOriginalsPortsHaltsItself(t *testing.T) {
 // Lost entries
 
 func TestLossOfEntriesSurvivesARestart(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, node2, node3 := m.newTrio()
-		node3.shutDown()
-		oldCopy := node3.clone().dir
-		checkServing(t, node1, node3.start().awaitReady())
-		node3.shutDown()
-		node3.withDataDir(oldCopy).start().awaitHalt("it has lost entries")
-		overrule := node1.overruleFlag()
-		shutDownAll(node1, node2, node3)
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, node2, node3 := m.NewTrio()
+		node3.ShutDown()
+		oldCopy := node3.Clone().Dir
+		apptest.CheckServing(t, node1, node3.Start().AwaitReady())
+		node3.ShutDown()
+		node3.WithDataDir(oldCopy).Start().AwaitHalt("it has lost entries")
+		overrule := node1.OverruleFlag()
+		apptest.ShutDownAll(node1, node2, node3)
 
-		node3.start(overrule).awaitHalt("it has lost entries")
+		node3.Start(overrule).AwaitHalt("it has lost entries")
 	})
 }
 
 // node1's copy is from the time when node1 was the only member. The leader was elected later, so it has no
 // acknowledgment from node1 that could prove the loss.
 func TestOldCopyOfASoleFounderHalts(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1 := m.newNode("node1").start("--bootstrap").awaitReady()
-		node1.shutDown()
-		oldCopy := node1.clone().dir
-		others := node1.start().awaitReady().growBy("node2", "node3")
-		node1.shutDown()
-		shutDownAll(others...)
-		revive(others...)
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1 := m.NewNode("node1").Start("--bootstrap").AwaitReady()
+		node1.ShutDown()
+		oldCopy := node1.Clone().Dir
+		others := node1.Start().AwaitReady().GrowBy("node2", "node3")
+		node1.ShutDown()
+		apptest.ShutDownAll(others...)
+		apptest.Revive(others...)
 
-		node1.withDataDir(oldCopy).start().awaitHalt("it has lost entries")
+		node1.WithDataDir(oldCopy).Start().AwaitHalt("it has lost entries")
 
-		checkServing(t, others...)
+		apptest.CheckServing(t, others...)
 	})
 }
 
 // What a halted node does
 
 func TestHaltAndItsKeyCountSurviveARestart(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, node2, node3 := m.accidentalFounder()
-		revive(node2, node3)
-		halted := node1.awaitHalt("its 1 key")
-		shutDownAll(node1, node2, node3)
-		before := readAllFiles(t, node1.dir)
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, node2, node3 := accidentalFounder(m)
+		apptest.Revive(node2, node3)
+		halted := node1.AwaitHalt("its 1 key")
+		apptest.ShutDownAll(node1, node2, node3)
+		before := apptest.ReadAllFiles(t, node1.Dir)
 
-		node1.start("--bootstrap").requireFirstWriteFails()
+		node1.Start("--bootstrap").RequireFirstWriteFails()
 
-		assert.Equal(t, halted, node1.awaitHalt("by accident"))
-		node1.shutDown()
-		assert.Equal(t, before, readAllFiles(t, node1.dir))
+		assert.Equal(t, halted, node1.AwaitHalt("by accident"))
+		node1.ShutDown()
+		assert.Equal(t, before, apptest.ReadAllFiles(t, node1.Dir))
 	})
 }
 
 func TestRecoveryEndsAHalt(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, _, node3 := m.recoveredTrio()
-		node1.start().awaitHalt("replaced")
-		shutDownAll(node1, node3)
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, _, node3 := recoveredTrio(m)
+		node1.Start().AwaitHalt("replaced")
+		apptest.ShutDownAll(node1, node3)
 
-		node1.recoverAlone()
+		node1.RecoverAlone()
 
-		assert.Empty(t, node1.status().Halted)
+		assert.Empty(t, node1.Status().Halted)
 	})
 }
 
 func TestHaltedNodeRejectsEachRequestAtOnceWithItsReason(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, node2, node3 := m.accidentalFounder()
-		revive(node2, node3)
-		node1.awaitHalt("by accident")
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, node2, node3 := accidentalFounder(m)
+		apptest.Revive(node2, node3)
+		node1.AwaitHalt("by accident")
 		begin := time.Now()
 
 		for _, request := range []string{
@@ -498,7 +473,7 @@ func TestHaltedNodeRejectsEachRequestAtOnceWithItsReason(t *testing.T) {
 			"DELETE /v1/members/node1", "GET /join", "GET /readyz",
 		} {
 			method, path, _ := strings.Cut(request, " ")
-			status, body := node1.call(method, path, "")
+			status, body := node1.Call(method, path, "")
 			assert.Equal(t, http.StatusServiceUnavailable, status, request)
 			assert.Contains(t, body, "node1 has halted, because ", request)
 		}
@@ -508,14 +483,14 @@ func TestHaltedNodeRejectsEachRequestAtOnceWithItsReason(t *testing.T) {
 }
 
 func TestHaltedNodeStaysAliveForItsMonitoring(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, _, node3 := m.recoveredTrio()
-		node1.start().awaitHalt("replaced")
-		time.Sleep(longAfter)
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, _, node3 := recoveredTrio(m)
+		node1.Start().AwaitHalt("replaced")
+		time.Sleep(apptest.LongAfter)
 
-		liveness, _ := node1.call("GET", "/healthz", "")
-		_, halted := node1.call("GET", "/metrics", "")
-		_, serving := node3.call("GET", "/metrics", "")
+		liveness, _ := node1.Call("GET", "/healthz", "")
+		_, halted := node1.Call("GET", "/metrics", "")
+		_, serving := node3.Call("GET", "/metrics", "")
 
 		assert.Equal(t, http.StatusOK, liveness)
 		assert.Contains(t, halted, "\ndbdb_halted 1\n")
@@ -524,17 +499,17 @@ func TestHaltedNodeStaysAliveForItsMonitoring(t *testing.T) {
 }
 
 func TestHaltEndsAWatch(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, node2, node3 := m.accidentalFounder()
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, node2, node3 := accidentalFounder(m)
 		ended := make(chan error, 1)
 		go func() {
-			_, err := m.client.Send(t.Context(), node1.addr(), client.Request{Path: "/v1/kv?watch=true"})
+			_, err := m.Client.Send(t.Context(), node1.Addr(), client.Request{Path: "/v1/kv?watch=true"})
 			ended <- err
 		}()
 
-		revive(node2, node3)
+		apptest.Revive(node2, node3)
 
-		node1.awaitHalt("by accident")
+		node1.AwaitHalt("by accident")
 		testkit.Eventually(t, "the watch ends", func() bool { return len(ended) > 0 })
 	})
 }
@@ -542,59 +517,59 @@ func TestHaltEndsAWatch(t *testing.T) {
 // dbdb status
 
 func TestStatusNamesAHaltedAddressInEitherOrder(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, _, node3 := m.recoveredTrio()
-		node1.start("--token-file", writeKey(t)) // The command lacks this token.
-		node1.awaitLog("has halted")
-		want := "^" + node1.addr() + " has halted. " + node3.addr() + " reports: The cluster serves.*\nnode1 has halted, because "
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, _, node3 := recoveredTrio(m)
+		node1.Start("--token-file", apptest.WriteKey(t)) // The command lacks this token.
+		node1.AwaitLog("has halted")
+		want := "^" + node1.Addr() + " has halted. " + node3.Addr() + " reports: The cluster serves.*\nnode1 has halted, because "
 
-		code, stdout, _ := m.runOnce(nil, "status", "--http", node3.addr()+","+node1.addr())
-		assert.Equal(t, exitFailure, code)
+		code, stdout, _ := m.RunOnce(nil, "status", "--http", node3.Addr()+","+node1.Addr())
+		assert.Equal(t, app.ExitFailure, code)
 		assert.Regexp(t, want, stdout)
 
-		node1.shutDown()
-		node1.start().awaitHalt("replaced")
-		code, stdout, _ = m.runOnce(nil, "status", "--http", node1.addr()+","+node3.addr())
-		assert.Equal(t, exitFailure, code)
+		node1.ShutDown()
+		node1.Start().AwaitHalt("replaced")
+		code, stdout, _ = m.RunOnce(nil, "status", "--http", node1.Addr()+","+node3.Addr())
+		assert.Equal(t, app.ExitFailure, code)
 		assert.Regexp(t, want, stdout)
 	})
 }
 
 func TestStatusNamesAnAddressOfAnotherCluster(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, node2 := m.newPair()
-		stranger := m.newNode("stranger").start("--bootstrap", "--token-file", writeKey(t)).awaitReady()
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, node2 := m.NewPair()
+		stranger := m.NewNode("stranger").Start("--bootstrap", "--token-file", apptest.WriteKey(t)).AwaitReady()
 
-		code, stdout, _ := m.runOnce(nil, "status", "-o", "json", "--http", node1.addr()+","+node2.addr()+","+stranger.addr())
+		code, stdout, _ := m.RunOnce(nil, "status", "-o", "json", "--http", node1.Addr()+","+node2.Addr()+","+stranger.Addr())
 
 		var report api.ClusterReply
 		require.NoError(t, json.Unmarshal([]byte(stdout), &report))
-		assert.Equal(t, exitFailure, code)
+		assert.Equal(t, app.ExitFailure, code)
 		assert.Equal(t, "bad", report.Summary.Level)
-		assert.Regexp(t, "^"+stranger.addr()+" belongs to another cluster, ", report.Summary.Text)
+		assert.Regexp(t, "^"+stranger.Addr()+" belongs to another cluster, ", report.Summary.Text)
 	})
 }
 
 func TestStatusNamesAnotherClusterThatRejectsItsToken(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1 := m.newNode("node1").start("--bootstrap")
-		stranger := m.newNode("stranger").start("--bootstrap", "--token-file", writeKey(t)).awaitReady()
-		node1.awaitReady()
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1 := m.NewNode("node1").Start("--bootstrap")
+		stranger := m.NewNode("stranger").Start("--bootstrap", "--token-file", apptest.WriteKey(t)).AwaitReady()
+		node1.AwaitReady()
 
-		code, _, stderr := m.runOnce(nil, "status", "--http", stranger.addr()+","+node1.addr())
+		code, _, stderr := m.RunOnce(nil, "status", "--http", stranger.Addr()+","+node1.Addr())
 
-		assert.Equal(t, exitFailure, code)
-		assert.Contains(t, stderr, stranger.addr()+" and "+node1.addr()+" belong to different clusters")
+		assert.Equal(t, app.ExitFailure, code)
+		assert.Contains(t, stderr, stranger.Addr()+" and "+node1.Addr()+" belong to different clusters")
 	})
 }
 
 func TestStatusAcceptsAddressesThatAreDownOrJoining(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, _ := m.newPair()
-		joining := m.newNode("node3").start("--join", m.freeAddr())
-		addrs := []string{node1.addr(), joining.addr(), m.freeAddr(), m.frozenAddr()}
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, _ := m.NewPair()
+		joining := m.NewNode("node3").Start("--join", m.FreeAddr())
+		addrs := []string{node1.Addr(), joining.Addr(), m.FreeAddr(), m.FrozenAddr()}
 
-		code, stdout, _ := m.runOnce(nil, "status", "--http", strings.Join(addrs, ","))
+		code, stdout, _ := m.RunOnce(nil, "status", "--http", strings.Join(addrs, ","))
 
 		assert.Zero(t, code)
 		assert.Regexp(t, "^The cluster serves", stdout)

@@ -1,10 +1,12 @@
-package main
+package server_test
 
 import (
 	"net/http"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"dbdb/cmd/dbdb/internal/apptest"
 
 	"github.com/stretchr/testify/assert"
 )
@@ -15,44 +17,44 @@ import (
 const listsAnotherCluster = "which serves another cluster, or is about to"
 
 // restoredEverywhere returns three stopped nodes that were each restored from the same backup.
-func (m *machine) restoredEverywhere() []*testNode {
-	nodes := m.newNodes(3)
+func restoredEverywhere(m *apptest.Machine) []*apptest.Node {
+	nodes := m.NewNodes(3)
 	for _, n := range nodes {
-		n.restoreFrom(wholeBackup)
+		n.RestoreFrom(apptest.WholeBackup)
 	}
 	return nodes
 }
 
 func TestOnlyTheFirstOfThreeRestoredNodesServes(t *testing.T) {
-	for name, pause := range map[string]time.Duration{"while it listens": 700 * time.Millisecond, "once it serves": longAfter} {
+	for name, pause := range map[string]time.Duration{"while it listens": 700 * time.Millisecond, "once it serves": apptest.LongAfter} {
 		t.Run(name, func(t *testing.T) {
-			inVirtualTime(t, func(t *testing.T, m *machine) {
-				nodes := m.restoredEverywhere()
+			apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+				nodes := restoredEverywhere(m)
 
 				for _, n := range nodes {
-					n.start(peersFlag(nodes...))
+					n.Start(apptest.PeersFlag(nodes...))
 					time.Sleep(pause)
 				}
 
-				checkServing(t, nodes[0].awaitReady())
-				nodes[1].awaitHalt(listsAnotherCluster)
-				nodes[2].awaitHalt(listsAnotherCluster)
+				apptest.CheckServing(t, nodes[0].AwaitReady())
+				nodes[1].AwaitHalt(listsAnotherCluster)
+				nodes[2].AwaitHalt(listsAnotherCluster)
 			})
 		})
 	}
 }
 
 func TestRestoredNodesThatStartTogetherSeeEachOther(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		nodes := m.restoredEverywhere()
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		nodes := restoredEverywhere(m)
 
-		startAll(nodes, peersFlag(nodes...))
+		apptest.StartAll(nodes, apptest.PeersFlag(nodes...))
 
-		time.Sleep(longAfter)
+		time.Sleep(apptest.LongAfter)
 		var running []string
 		for _, n := range nodes {
-			if n.status().Halted == "" {
-				running = append(running, n.name)
+			if n.Status().Halted == "" {
+				running = append(running, n.Name)
 			}
 		}
 		assert.LessOrEqual(t, len(running), 1, running)
@@ -60,101 +62,101 @@ func TestRestoredNodesThatStartTogetherSeeEachOther(t *testing.T) {
 }
 
 func TestHaltForAListedNodeEndsWithARestart(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		nodes := m.restoredEverywhere()
-		first := nodes[0].start().awaitReady()
-		second := nodes[1].start("--join", first.addr())
-		second.requireFirstWriteFails()
-		shutDownAll(first, second)
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		nodes := restoredEverywhere(m)
+		first := nodes[0].Start().AwaitReady()
+		second := nodes[1].Start("--join", first.Addr())
+		second.RequireFirstWriteFails()
+		apptest.ShutDownAll(first, second)
 
-		second.start("--join", first.addr())
+		second.Start("--join", first.Addr())
 
-		checkServing(t, second.awaitReady())
+		apptest.CheckServing(t, second.AwaitReady())
 	})
 }
 
 func TestOverruleLetsARestoredNodeServeBesideAListedNode(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		nodes := m.restoredEverywhere()
-		first := nodes[0].start().awaitReady()
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		nodes := restoredEverywhere(m)
+		first := nodes[0].Start().AwaitReady()
 
-		second := nodes[1].start("--join", first.addr(), first.overruleFlag())
+		second := nodes[1].Start("--join", first.Addr(), first.OverruleFlag())
 
-		checkServing(t, second.awaitReady())
+		apptest.CheckServing(t, second.AwaitReady())
 	})
 }
 
 func TestRestoredNodeServesBesideALoneOldNode(t *testing.T) {
 	for _, flag := range []string{"--join", "--peers"} {
 		t.Run(flag, func(t *testing.T) {
-			inVirtualTime(t, func(t *testing.T, m *machine) {
-				node1, node2, node3 := m.servingTrio()
-				backup := node1.outputOf("export")
-				shutDownAll(node1, node2, node3)
-				loseData(node2, node3)
-				node1.start()
+			apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+				node1, node2, node3 := m.ServingTrio()
+				backup := node1.OutputOf("export")
+				apptest.ShutDownAll(node1, node2, node3)
+				apptest.LoseData(node2, node3)
+				node1.Start()
 
-				node2.restoreFrom(backup).start(flag, node1.addr()).awaitReady()
-				time.Sleep(longAfter)
-				node2.shutDown()
-				node2.start(flag, node1.addr()).awaitReady()
+				node2.RestoreFrom(backup).Start(flag, node1.Addr()).AwaitReady()
+				time.Sleep(apptest.LongAfter)
+				node2.ShutDown()
+				node2.Start(flag, node1.Addr()).AwaitReady()
 
-				time.Sleep(longAfter)
-				node2.requireX("node1")
+				time.Sleep(apptest.LongAfter)
+				node2.RequireX("node1")
 			})
 		})
 	}
 }
 
 func TestDrillWithThePeersOfProductionHaltsOnlyItself(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, node2, node3 := m.servingTrio()
-		drill := m.newNode("node3").restoreFrom(node1.outputOf("export"))
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, node2, node3 := m.ServingTrio()
+		drill := m.NewNode("node3").RestoreFrom(node1.OutputOf("export"))
 
-		drill.start(peersFlag(node1, node2, node3)).requireFirstWriteFails()
+		drill.Start(apptest.PeersFlag(node1, node2, node3)).RequireFirstWriteFails()
 
-		drill.awaitHalt(listsAnotherCluster)
-		checkServing(t, node1, node2, node3)
+		drill.AwaitHalt(listsAnotherCluster)
+		apptest.CheckServing(t, node1, node2, node3)
 	})
 }
 
 // The second node has no flag that lists the first.
 func TestRestoredNodeRaisesTheAlarmWhenItsJoinBeginsToServe(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		nodes := m.restoredEverywhere()
-		first := nodes[1].start("--join", nodes[0].addr()).awaitReady()
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		nodes := restoredEverywhere(m)
+		first := nodes[1].Start("--join", nodes[0].Addr()).AwaitReady()
 
-		nodes[0].start("--bootstrap")
+		nodes[0].Start("--bootstrap")
 
-		first.awaitSummary("Split brain")
+		first.AwaitSummary("Split brain")
 	})
 }
 
 // stranger is another program, which counts the requests and the tokens that it receives.
 type stranger struct{ requests, tokens atomic.Int32 }
 
-func (m *machine) serveStranger(addr string) *stranger {
+func serveStranger(m *apptest.Machine, addr string) *stranger {
 	s := &stranger{}
-	server := m.serve(addr, func(_ http.ResponseWriter, r *http.Request) {
+	server := m.Serve(addr, func(_ http.ResponseWriter, r *http.Request) {
 		s.requests.Add(1)
 		if r.Header.Get("Authorization") != "" {
 			s.tokens.Add(1)
 		}
 	})
-	m.t.Cleanup(func() { server.Close() })
+	m.T.Cleanup(func() { server.Close() })
 	return s
 }
 
 func TestEmptyNodeSendsNoTokenToAnotherProgram(t *testing.T) {
 	for _, flag := range []string{"--join", "--peers"} {
 		t.Run(flag, func(t *testing.T) {
-			inVirtualTime(t, func(t *testing.T, m *machine) {
-				addr := m.freeAddr()
-				stranger := m.serveStranger(addr)
+			apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+				addr := m.FreeAddr()
+				stranger := serveStranger(m, addr)
 
-				m.newNode("node1").start(flag, addr, "--token-file", writeKey(t))
+				m.NewNode("node1").Start(flag, addr, "--token-file", apptest.WriteKey(t))
 
-				time.Sleep(longAfter)
+				time.Sleep(apptest.LongAfter)
 				assert.NotZero(t, stranger.requests.Load())
 				assert.Zero(t, stranger.tokens.Load())
 			})
@@ -163,19 +165,19 @@ func TestEmptyNodeSendsNoTokenToAnotherProgram(t *testing.T) {
 }
 
 func TestMemberSendsNoTokenToAProgramAtAFormerMembersAddress(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		tokens := "--token-file=" + writeKey(t)
-		nodes, peers := m.newPeers()
-		startAll(nodes, peers, tokens)
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		tokens := "--token-file=" + apptest.WriteKey(t)
+		nodes, peers := m.NewPeers()
+		apptest.StartAll(nodes, peers, tokens)
 		for _, n := range nodes {
-			n.awaitReady()
+			n.AwaitReady()
 		}
-		nodes[2].shutDown()
-		stranger := m.serveStranger(nodes[2].addr())
+		nodes[2].ShutDown()
+		stranger := serveStranger(m, nodes[2].Addr())
 
-		nodes[1].shutDown()
-		nodes[1].start("--join", nodes[2].addr(), tokens).awaitReady()
-		time.Sleep(longAfter)
+		nodes[1].ShutDown()
+		nodes[1].Start("--join", nodes[2].Addr(), tokens).AwaitReady()
+		time.Sleep(apptest.LongAfter)
 
 		assert.NotZero(t, stranger.requests.Load())
 		assert.Zero(t, stranger.tokens.Load())

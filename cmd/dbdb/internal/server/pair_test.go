@@ -1,10 +1,11 @@
-package main
+package server_test
 
 import (
 	"os"
 	"testing"
 	"time"
 
+	"dbdb/cmd/dbdb/internal/apptest"
 	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
@@ -14,101 +15,96 @@ import (
 // This file tests what the nodes advise in a cluster of two, where one failure leaves no quorum.
 
 // wipedFounder returns a pair whose node1 has lost its data, and has started a second cluster while node2 was down.
-func (m *machine) wipedFounder(t *testing.T, flags ...string) (node1, node2 *testNode) {
-	node1, node2 = m.newPair()
-	checkServing(t, node1, node2)
-	shutDownAll(node1, node2)
-	require.NoError(t, os.RemoveAll(node1.dir))
-	node1.start(append(flags, "--bootstrap")...).awaitReady()
-	node2.start("--join", node1.addr())
-	node1.awaitLog("split brain: node1 is in cluster ")
+func wipedFounder(m *apptest.Machine, t *testing.T, flags ...string) (node1, node2 *apptest.Node) {
+	node1, node2 = m.NewPair()
+	apptest.CheckServing(t, node1, node2)
+	apptest.ShutDownAll(node1, node2)
+	require.NoError(t, os.RemoveAll(node1.Dir))
+	node1.Start(append(flags, "--bootstrap")...).AwaitReady()
+	node2.Start("--join", node1.Addr())
+	node1.AwaitLog("split brain: node1 is in cluster ")
 	return node1, node2
 }
 
-func (m *machine) statusAt(n *testNode) string {
-	_, stdout, _ := m.runOnce(nil, "status", "--http", n.addr())
-	return stdout
-}
-
 func TestWipedFounderOfAPairHaltsDurably(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, node2 := m.wipedFounder(t)
-		node1.awaitHalt("by accident")
-		shutDownAll(node1, node2)
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, node2 := wipedFounder(m, t)
+		node1.AwaitHalt("by accident")
+		apptest.ShutDownAll(node1, node2)
 
-		node1.start("--bootstrap").requireFirstWriteFails()
+		node1.Start("--bootstrap").RequireFirstWriteFails()
 	})
 }
 
 func TestFounderWithAJumpReportsASplitBrainWhileItLasts(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, node2 := m.wipedFounder(t, "--advance-index")
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, node2 := wipedFounder(m, t, "--advance-index")
 
 		for range 30 {
 			time.Sleep(time.Second)
 			require.Regexp(t, "^Split brain: node1 is in cluster .*, but its peer node2 .* has a node1 with other data",
-				m.statusAt(node1))
+				m.StatusAt(node1))
 		}
 		// node1 keeps serving: node2 does not lead, so node2 might be a leftover of an abandoned cluster.
-		checkServing(t, node1)
+		apptest.CheckServing(t, node1)
 
-		node2.shutDown()
-		testkit.Eventually(t, "the report ends", func() bool { return node1.status().SplitBrain == "" })
+		node2.ShutDown()
+		testkit.Eventually(t, "the report ends", func() bool { return node1.Status().SplitBrain == "" })
 	})
 }
 
 func TestSurvivorOfAPairReportsTheSecondCluster(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		_, node2 := m.wipedFounder(t, "--advance-index")
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		_, node2 := wipedFounder(m, t, "--advance-index")
 		time.Sleep(time.Second) // Wait until node1 has rejected a connection from node2.
-		assert.Regexp(t, `2 of 2 are needed\. node1 belongs to another cluster\. .*"Two clusters"`, m.statusAt(node2))
+		assert.Regexp(t, `2 of 2 are needed\. node1 belongs to another cluster\. .*"Two clusters"`, m.StatusAt(node2))
 	})
 }
 
 // node2 has the only good copy, and its old command line names the accidental cluster.
 func TestSurvivorOfAPairIsRecoveredBesideTheHaltedFounder(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, node2 := m.wipedFounder(t)
-		node1.awaitHalt("by accident")
-		shutDownAll(node1, node2)
-		code, _, stderr := node2.runRecover("--yes")
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, node2 := wipedFounder(m, t)
+		node1.AwaitHalt("by accident")
+		apptest.ShutDownAll(node1, node2)
+		code, _, stderr := node2.RunRecover("--yes")
 		require.Zero(t, code, stderr)
-		node1.start("--bootstrap").awaitHalt("by accident")
+		node1.Start("--bootstrap").AwaitHalt("by accident")
 
-		node2.start("--join", node1.addr())
+		node2.Start("--join", node1.Addr())
 
-		node2.awaitReady().requireX("node1")
+		node2.AwaitReady().RequireX("node1")
 	})
 }
 
 // leaderWithoutItsFollower returns a node1 that still leads, although node2 has stopped.
-func (m *machine) leaderWithoutItsFollower() (node1 *testNode) {
-	node1, node2 := m.newPair("--election-timeout", "1m")
-	node2.shutDown()
+func leaderWithoutItsFollower(m *apptest.Machine) (node1 *apptest.Node) {
+	node1, node2 := m.NewPair("--election-timeout", "1m")
+	node2.ShutDown()
 	return node1
 }
 
 func TestJoinOfAPairWithoutAQuorumAdvisesNoRemoval(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1 := m.leaderWithoutItsFollower()
-		node3 := m.newNode("node3").start("--join", node1.addr())
-		node3.awaitLog("stopping or not reachable: node2")
-		assert.NotContains(t, node3.log.String(), "members remove")
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1 := leaderWithoutItsFollower(m)
+		node3 := m.NewNode("node3").Start("--join", node1.Addr())
+		node3.AwaitLog("stopping or not reachable: node2")
+		assert.NotContains(t, node3.Log.String(), "members remove")
 	})
 }
 
 func TestRejectedRemovalInAPairAdvisesNoOtherRemoval(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1 := m.leaderWithoutItsFollower()
-		_, body := node1.call("DELETE", "/v1/members/node1", "")
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1 := leaderWithoutItsFollower(m)
+		_, body := node1.Call("DELETE", "/v1/members/node1", "")
 		assert.Contains(t, body, "Start them. If a majority of the voters are lost for good")
 	})
 }
 
 func TestFailedTransferInAPairPromisesNoElection(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1 := m.leaderWithoutItsFollower()
-		node1.shutDown()
-		node1.awaitLog("the remaining nodes will elect a leader if they are a quorum")
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1 := leaderWithoutItsFollower(m)
+		node1.ShutDown()
+		node1.AwaitLog("the remaining nodes will elect a leader if they are a quorum")
 	})
 }

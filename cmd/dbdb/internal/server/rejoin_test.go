@@ -1,4 +1,4 @@
-package main
+package server_test
 
 import (
 	"net/http"
@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"dbdb/cmd/dbdb/internal/app"
+	"dbdb/cmd/dbdb/internal/apptest"
 	"dbdb/kvstore/api"
 	"dbdb/raft"
 	"dbdb/tests/testkit"
@@ -16,156 +18,156 @@ import (
 // This file tests when a removed member may return to its cluster.
 
 func TestRemovedMemberReturnsOnlyWithJoinOrPeers(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, _ := m.newPair()
-		node3 := m.newNode("node3").start("--join", node1.addr()).awaitReady()
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, _ := m.NewPair()
+		node3 := m.NewNode("node3").Start("--join", node1.Addr()).AwaitReady()
 		remove := func() {
-			testkit.Eventually(t, "three voters", func() bool { return node1.voters() == 3 })
-			node1.remove("node3")
-			node3.awaitLog("level=WARN msg=\"node3 was removed at index ")
+			testkit.Eventually(t, "three voters", func() bool { return node1.Voters() == 3 })
+			node1.Remove("node3")
+			node3.AwaitLog("level=WARN msg=\"node3 was removed at index ")
 		}
 		remove()
-		node3.shutDown()
-		before := node3.identity()
+		node3.ShutDown()
+		before := node3.Identity()
 
 		// Without flags, node3 runs but does not serve.
-		node3.start().awaitLog("level=WARN msg=\"node3 was removed at index ")
-		status, body := node3.call("GET", "/readyz", "")
+		node3.Start().AwaitLog("level=WARN msg=\"node3 was removed at index ")
+		status, body := node3.Call("GET", "/readyz", "")
 		assert.Equal(t, http.StatusServiceUnavailable, status)
 		assert.Contains(t, body, "[-]member failed: node3 was removed at index ")
-		node3.shutDown()
+		node3.ShutDown()
 		transferWarning := testkit.Phrase("cmd/dbdb/internal/server/shutdown.go", "leadership transfer")
-		assert.NotContains(t, node3.log.String(), transferWarning, "a removed node has no leadership to transfer")
+		assert.NotContains(t, node3.Log.String(), transferWarning, "a removed node has no leadership to transfer")
 
 		// node3 may not start a new cluster with its old data.
-		for _, flags := range [][]string{{"--bootstrap"}, {"--bootstrap", "--peers", node3.addr()}} {
-			node3.start(append(flags, "--stop-delay", "1h")...)
-			node3.awaitFailure(exitData, "cannot bootstrap: this node was removed from cluster %s; "+
+		for _, flags := range [][]string{{"--bootstrap"}, {"--bootstrap", "--peers", node3.Addr()}} {
+			node3.Start(append(flags, "--stop-delay", "1h")...)
+			node3.AwaitFailure(app.ExitData, "cannot bootstrap: this node was removed from cluster %s; "+
 				"start it with --join <member> to return to it",
 				api.ShortCluster(before.Cluster))
 		}
 
 		// With the address of a member, node3 returns under its old identity.
 		for _, flags := range [][]string{
-			{"--join", node1.addr()},
-			{"--bootstrap", "--peers", node3.addr() + "," + node1.addr()},
+			{"--join", node1.Addr()},
+			{"--bootstrap", "--peers", node3.Addr() + "," + node1.Addr()},
 		} {
-			node3.start(flags...).awaitReady()
+			node3.Start(flags...).AwaitReady()
 			remove() // A node that is removed while it runs does not ask to join again.
-			node3.shutDown()
-			assert.Equal(t, before, node3.identity())
+			node3.ShutDown()
+			assert.Equal(t, before, node3.Identity())
 		}
 	})
 }
 
 func TestRemovedMemberKeepsItsDataIfItsPeersCannotAddIt(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, _, node3 := m.newTrio()
-		node3.shutDown()
-		node1.remove("node3")
-		before := node3.identity()
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, _, node3 := m.NewTrio()
+		node3.ShutDown()
+		node1.Remove("node3")
+		before := node3.Identity()
 
-		other := m.newNode("other").start("--bootstrap").awaitReady()
-		node3.start("--bootstrap", "--peers", other.addr())
-		assert.Equal(t, exitData, node3.awaitExit())
-		assert.Contains(t, node3.log.String(), "node3 already belongs to cluster "+api.ShortCluster(before.Cluster))
-		assert.Len(t, other.status().Members, 1)
+		other := m.NewNode("other").Start("--bootstrap").AwaitReady()
+		node3.Start("--bootstrap", "--peers", other.Addr())
+		assert.Equal(t, app.ExitData, node3.AwaitExit())
+		assert.Contains(t, node3.Log.String(), "node3 already belongs to cluster "+api.ShortCluster(before.Cluster))
+		assert.Len(t, other.Status().Members, 1)
 
-		empty := m.newNode("empty").start()
-		empty.awaitLog("belongs to no cluster yet")
-		node3.start("--bootstrap", "--peers", empty.addr(), "--join-timeout=300ms")
-		assert.Equal(t, exitFailure, node3.awaitExit())
+		empty := m.NewNode("empty").Start()
+		empty.AwaitLog("belongs to no cluster yet")
+		node3.Start("--bootstrap", "--peers", empty.Addr(), "--join-timeout=300ms")
+		assert.Equal(t, app.ExitFailure, node3.AwaitExit())
 		// The rest of the message depends on which request times out.
-		assert.Contains(t, node3.log.String(), "could not join within 300ms: ")
-		assert.Equal(t, before, node3.identity())
+		assert.Contains(t, node3.Log.String(), "could not join within 300ms: ")
+		assert.Equal(t, before, node3.Identity())
 	})
 }
 
 // node3 is removed while it is down, so its own log still lists it. When it restarts on other ports, its address
 // update must not make it a member again.
 func TestRemovedMemberThatMovedDoesNotReturnByItself(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, _, node3 := m.newTrio()
-		node3.shutDown()
-		node1.remove("node3")
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, _, node3 := m.NewTrio()
+		node3.ShutDown()
+		node1.Remove("node3")
 
-		moved := node3.clone().start(node3.movedFlag(), "--log-level=debug")
-		moved.awaitLog("level=WARN msg=\"node3 was removed at index ")
+		moved := node3.Clone().Start(node3.MovedFlag(), "--log-level=debug")
+		moved.AwaitLog("level=WARN msg=\"node3 was removed at index ")
 		const rejection = `err="no such member`
-		moved.awaitLog(rejection)
+		moved.AwaitLog(rejection)
 		time.Sleep(10 * time.Second) // Leave time for a retry, which must not happen.
-		moved.shutDown()
-		assert.Equal(t, 1, strings.Count(moved.log.String(), rejection), "node3 must not retry the address update")
-		assert.Equal(t, 2, node1.voters())
+		moved.ShutDown()
+		assert.Equal(t, 1, strings.Count(moved.Log.String(), rejection), "node3 must not retry the address update")
+		assert.Equal(t, 2, node1.Voters())
 	})
 }
 
 func TestRemovedMemberExitsIfItsNameIsTaken(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, _, node3 := m.newTrio()
-		node3.shutDown()
-		node1.remove("node3")
-		successor := m.newNode("node3")
-		successor.start("--join", node1.addr()).awaitReady()
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, _, node3 := m.NewTrio()
+		node3.ShutDown()
+		node1.Remove("node3")
+		successor := m.NewNode("node3")
+		successor.Start("--join", node1.Addr()).AwaitReady()
 
-		node3.start("--join", node1.addr())
-		node3.awaitFailure(exitData, "node3 is the name of a running member, at %s: give each node its own --node-id",
-			successor.addr())
+		node3.Start("--join", node1.Addr())
+		node3.AwaitFailure(app.ExitData, "node3 is the name of a running member, at %s: give each node its own --node-id",
+			successor.Addr())
 	})
 }
 
 // removedAndForgotten returns a stopped node that was removed while it was down, and a member that it has never known.
 // All members that it knows are gone.
-func (m *machine) removedAndForgotten() (removed, member *testNode) {
-	node1, node2, node3 := m.servingTrio()
-	node3.shutDown()
-	node1.remove("node3")
-	node4 := node1.growBy("node4")[0]
-	node4.remove("node1")
-	node4.remove("node2")
-	shutDownAll(node1, node2)
-	return node3, node4.awaitReady()
+func removedAndForgotten(m *apptest.Machine) (removed, member *apptest.Node) {
+	node1, node2, node3 := m.ServingTrio()
+	node3.ShutDown()
+	node1.Remove("node3")
+	node4 := node1.GrowBy("node4")[0]
+	node4.Remove("node1")
+	node4.Remove("node2")
+	apptest.ShutDownAll(node1, node2)
+	return node3, node4.AwaitReady()
 }
 
 func TestRemovedMemberWhoseMembersAreGoneReturnsThroughJoin(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		removed, member := m.removedAndForgotten()
-		before := removed.identity()
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		removed, member := removedAndForgotten(m)
+		before := removed.Identity()
 
-		removed.start("--join", member.addr())
+		removed.Start("--join", member.Addr())
 
-		time.Sleep(longAfter)
-		removed.awaitReady().requireX("node1")
-		assert.Equal(t, before.NodeID(), raft.NodeID(removed.status().ID))
+		time.Sleep(apptest.LongAfter)
+		removed.AwaitReady().RequireX("node1")
+		assert.Equal(t, before.NodeID(), raft.NodeID(removed.Status().ID))
 	})
 }
 
 // The removed node has no leader anymore, but it has had one since its start.
 func TestMemberThatIsRemovedWhileItRunsStaysOut(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, _, node3 := m.newTrio()
-		node3.shutDown()
-		node3.start("--join", node1.addr()).awaitReady()
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, _, node3 := m.NewTrio()
+		node3.ShutDown()
+		node3.Start("--join", node1.Addr()).AwaitReady()
 
-		node1.remove("node3")
+		node1.Remove("node3")
 
 		time.Sleep(time.Minute)
-		assert.Len(t, node1.status().Members, 2)
-		assert.NotContains(t, node3.log.String(), "requesting to")
+		assert.Len(t, node1.Status().Members, 2)
+		assert.NotContains(t, node3.Log.String(), "requesting to")
 	})
 }
 
 func TestMemberWithoutAQuorumDoesNotAskAnotherClusterToAddIt(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, m *machine) {
-		node1, node2 := m.newPair()
-		shutDownAll(node1, node2)
-		other := m.newNode("other").start("--bootstrap").awaitReady()
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, node2 := m.NewPair()
+		apptest.ShutDownAll(node1, node2)
+		other := m.NewNode("other").Start("--bootstrap").AwaitReady()
 
-		node2.start("--join", other.addr())
+		node2.Start("--join", other.Addr())
 		time.Sleep(time.Minute)
 
-		assert.NotContains(t, node2.log.String(), "requesting to")
-		revive(node1)
-		checkServing(t, node2.awaitReady())
+		assert.NotContains(t, node2.Log.String(), "requesting to")
+		apptest.Revive(node1)
+		apptest.CheckServing(t, node2.AwaitReady())
 	})
 }

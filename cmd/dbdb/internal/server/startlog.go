@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"dbdb/cmd/dbdb/internal/replay"
 	"dbdb/kvstore/api"
 	"dbdb/kvstore/hostport"
 	"dbdb/kvstore/usertext"
@@ -46,7 +47,7 @@ func nextName(name string) string {
 
 // logRestart logs the stored membership, and the flags that it overrides.
 func (s *server) logRestart(id string, self raft.NodeID, restored raft.Restored) {
-	c := configurationOf(restored)
+	c := replay.Configuration(restored)
 	relation, ignored := self.Name()+" is already a member of", ""
 	_, listed := c.Member(self)
 	switch {
