@@ -11,6 +11,7 @@ RUN make build IN_COURSE= && mkdir /data
 
 FROM scratch
 COPY --from=build /src/bin/dbdb /dbdb
+COPY cmd/dbdb/package/NOTICES.txt /usr/share/doc/dbdb/
 # Owned by the user below, so that a volume mounted here can be written.
 COPY --from=build --chown=65532:65532 /data /data
 USER 65532:65532

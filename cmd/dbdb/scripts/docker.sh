@@ -10,7 +10,8 @@ fi
 echo "golang:1.27 cannot be pulled: the image's final stage is made from a binary built on this machine"
 context=$(mktemp -d)
 trap 'rm -rf "$context"' EXIT
-mkdir "$context/data"
+mkdir -p "$context/data" "$context/cmd/dbdb/package"
+install -m 644 cmd/dbdb/package/NOTICES.txt "$context/cmd/dbdb/package"
 arch=$(docker version -f '{{.Server.Arch}}')
 CGO_ENABLED=0 GOOS=linux GOARCH=$arch go build "$@" -trimpath -o "$context/dbdb" ./cmd/dbdb
 chmod 755 "$context/dbdb" "$context/data" # The image runs as another user, whatever the umask is here.

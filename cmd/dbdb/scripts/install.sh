@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs a binary, shell completions and the manual. Usage: install.sh BINARY PREFIX
+# Installs a binary, shell completions, the manual and the licenses. Usage: install.sh BINARY PREFIX
 set -euo pipefail
 binary=$1 prefix=$2
 manual=(LICENSE httpapi/README.md httpapi/client/README.md httpapi/python.md httpapi/openapi.yaml httpapi/internal/webpage/picture.png cmd/dbdb/README.md cmd/dbdb/docs/*.md cmd/dbdb/package/dbdb.* cmd/dbdb/package/kubernetes.yaml)
@@ -16,3 +16,4 @@ for file in "${manual[@]}"; do
 	mkdir -p "$(dirname "$prefix/share/doc/dbdb/$file")"
 	install -m 644 "$file" "$prefix/share/doc/dbdb/$file"
 done
+install -m 644 cmd/dbdb/package/NOTICES.txt "$prefix/share/doc/dbdb"

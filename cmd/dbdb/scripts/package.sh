@@ -21,7 +21,7 @@ archive() {
 debianize() {
 	local doc=$ROOT/share/doc/dbdb
 	mv "$ROOT/share/zsh/site-functions" "$ROOT/share/zsh/vendor-completions"
-	cp LICENSE "$doc/copyright"
+	cp "$doc/NOTICES.txt" "$doc/copyright"
 	gzip -9n >"$doc/changelog.gz" <<-END
 		dbdb (1:$DEB_VERSION) unstable; urgency=medium
 
