@@ -143,6 +143,54 @@ func TestRecoveredClusterKeepsItsLeader(t *testing.T) {
 	}
 }
 
+// In this seed, the leader sends a window of entries to a server with a hung disk, after the others have converged.
+func TestLeaderMayFillItsWindowToAFaultyServer(t *testing.T) {
+	assert.Nil(t, Run(Options{Seed: 694390455}).Failure)
+}
+
+func TestQuietPeriodExcusesOnlyNewEntriesForAFaultyServer(t *testing.T) {
+	tests := []struct {
+		name          string
+		isFaulty      bool
+		entriesAreNew bool
+		wantFailure   bool
+	}{
+		{name: "new entries for a faulty server", isFaulty: true, entriesAreNew: true},
+		{name: "repeated entries for a faulty server", isFaulty: true, wantFailure: true},
+		{name: "new entries for a healthy server", entriesAreNew: true, wantFailure: true},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			w, leader := recoveredWorld(t)
+			receiver := w.serverAfter(leader, 1)
+			if tt.isFaulty {
+				w.survivors = []*node{leader, w.serverAfter(leader, 2)}
+			}
+			// The requests are of an old term, so that the receiver rejects their made-up entries.
+			const requests, oldTerm = 200, 1
+			w.schedule(tickPeriod, func() {
+				for k := range raft.Index(requests) {
+					args := raft.AppendEntriesArgs{Term: oldTerm, LeaderID: leader.id, PrevLogIndex: 1, PrevLogTerm: oldTerm}
+					if tt.entriesAreNew {
+						args.PrevLogIndex += k
+					}
+					args.Entries = []raft.Entry{entry(args.PrevLogIndex+1, oldTerm, "x")}
+					(&transport{leader}).AppendEntries(receiver.id, args, func(raft.AppendEntriesReply, error) {})
+				}
+			})
+
+			failure := w.judge(w.checkQuiet)
+			w.slowness = nil // The cleanup of recoveredWorld expects none.
+
+			if tt.wantFailure {
+				assert.ErrorContains(t, failure, "calls in")
+			} else {
+				assert.Nil(t, failure)
+			}
+		})
+	}
+}
+
 // addWiped adds a server that had reached the given term when its disk was wiped.
 func (w *world) addWiped(term raft.Term) {
 	n := newNode(w, len(w.nodes), onNewMachine)

@@ -37,6 +37,7 @@ func (w *world) observeQuietPeriod() bool {
 	members := w.mustRecover()
 	readIndexCallsBefore := w.network.readIndexRequests
 	callsBefore := w.callsSoFar()
+	w.catchUp = catchUp{sentUpTo: map[raft.NodeID]raft.Index{}}
 
 	began := w.now
 	// On slow hardware, an extra round lets the slow disk of a removed server finish its writes.
@@ -70,6 +71,7 @@ func (w *world) observeQuietPeriod() bool {
 			failProgress(liveness, "%v, which was removed, makes %d calls", n, calls)
 		}
 	}
+	memberCalls -= w.catchUp.requests
 	// The leader calls each follower once per heartbeat, and once more for each ReadIndex request. The
 	// members may make twice as many calls as that.
 	heartbeatRounds := int(duration/tickPeriod)/simHeartbeatTicks + 1
@@ -83,6 +85,27 @@ func (w *world) observeQuietPeriod() bool {
 		failProgress(liveness, "without faults, servers diverge%s", w.describeServers())
 	}
 	return true
+}
+
+// catchUp counts the requests of a quiet period that offer new entries to a server that stays faulty.
+// Such a server may still be behind when the others have converged, and the leader may then send it a
+// whole window of requests. That is useful work, unlike a request that only repeats entries.
+type catchUp struct {
+	requests int
+	sentUpTo map[raft.NodeID]raft.Index // the last entry offered to each server, or nil before a quiet period
+}
+
+// trackCatchUp counts a request if it belongs to a catchUp.
+func (w *world) trackCatchUp(from *node, to raft.NodeID, a raft.AppendEntriesArgs) {
+	c := &w.catchUp
+	if c.sentUpTo == nil || len(a.Entries) == 0 || w.staysFaulty(from) {
+		return
+	}
+	last := ackOf(a).last
+	if w.staysFaulty(w.find(to)) && last > c.sentUpTo[to] {
+		c.sentUpTo[to] = last
+		c.requests++
+	}
 }
 
 // callsSoFar returns the number of calls that each server has made. It includes the snapshot chunks
