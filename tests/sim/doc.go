@@ -10,7 +10,7 @@
 // DESIGN.md, and their time limit grows accordingly. Only those runs use the default election
 // timeout of raft.Config. The others use electionTicks in profile.go.
 //
-// To simulate many seeds:
+// To simulate many seeds, and print the story of a seed that fails:
 //
 //	make sim SEEDS=2000
 //
@@ -143,6 +143,9 @@
 //	trace.go             the events and their hash
 //	messagetext.go       messages in words
 //	failure.go           the description of a failure
+//	memory.go            the real state of a server
+//	audit.go             comparing what a server says with that state
+//	claims.go            what each rule and each message says
 //	timeline.go          the events that led to a failure
 //	places.go            finding the line of code behind a rule or a log line
 //	placetable.go        the statement behind each rule and each log line

@@ -82,6 +82,25 @@ const (
 	placeOfWait          = "what waits for a save"
 )
 
+// These keys name the functions that build a message or a snapshot (see claims.go).
+const (
+	placeOfVoteRequest     = "request for a vote"
+	placeOfVoteTerm        = "term of a request for a vote"
+	placeOfPreVoteTerm     = "term of a pre-vote"
+	placeOfVote            = "granted vote"
+	placeOfVoteReply       = "other reply to a candidate"
+	placeOfHeartbeat       = "heartbeat"
+	placeOfEntries         = "request with entries"
+	placeOfAppendReply     = "reply to entries"
+	placeOfConflict        = "conflict"
+	placeOfSnapshot        = "new snapshot"
+	placeOfChunk           = "chunk"
+	placeOfChunkReply      = "reply to a chunk"
+	placeOfTimeoutNow      = "request to take over"
+	placeOfTimeoutNowReply = "reply to TimeoutNow"
+	placeOfReadIndex       = "read index"
+)
+
 var helperStatements = map[string]Statement{
 	PlaceOfLogComparison: {"raft/rules.go", "isUpToDate", "a.LastLogTerm"},
 	PlaceOfCopyCount:     {"raft/leader.go", "majorityHas", "c.Quorum()"},
@@ -89,6 +108,22 @@ var helperStatements = map[string]Statement{
 	PlaceOfSuccess:       {"raft/leader.go", "handleSuccess", "r.matched("},
 	placeOfSave:          {"raft/save.go", "takeSave", "r.votedFor"},
 	placeOfWait:          {"raft/replica/replica.go", "save", "p.release("},
+
+	placeOfVoteRequest:     {"raft/election.go", "voteRequests", "a.LastLogIndex"},
+	placeOfVoteTerm:        {"raft/election.go", "becomeCandidate", "RequestVoteArgs{"},
+	placeOfPreVoteTerm:     {"raft/prevote.go", "requestPreVotes", "RequestVoteArgs{"},
+	placeOfVote:            {"raft/election.go", "receiveRequestVote", "RequestVoteReply{"},
+	placeOfVoteReply:       {"raft/removal_notice.go", "voteReply", "RequestVoteReply{"},
+	placeOfHeartbeat:       {"raft/leader.go", "sendHeartbeat", "AppendEntriesArgs{"},
+	placeOfEntries:         {"raft/leader.go", "buildAppendEntries", "AppendEntriesArgs{"},
+	placeOfAppendReply:     {"raft/follower.go", "receiveAppendEntries", "AppendEntriesReply{"},
+	placeOfConflict:        {"raft/follower.go", "conflict", "AppendEntriesReply{"},
+	placeOfSnapshot:        {"raft/snapshot.go", "NextSnapshot", "s = Snapshot{"},
+	placeOfChunk:           {"raft/snapshot_leader.go", "sendSnapshot", "InstallSnapshotArgs{"},
+	placeOfChunkReply:      {"raft/snapshot_follower.go", "HandleInstallSnapshot", "InstallSnapshotReply{"},
+	placeOfTimeoutNow:      {"raft/transfer.go", "sendTimeoutNow", "TimeoutNowArgs{"},
+	placeOfTimeoutNowReply: {"raft/transfer.go", "HandleTimeoutNow", "TimeoutNowReply{"},
+	placeOfReadIndex:       {"raft/replica/reads.go", "ReadIndex", "Success: true"},
 }
 
 // logStatements has the statement behind each line that a server logs at debug level. A key names the

@@ -57,8 +57,10 @@ func (n *node) call[A, R rpc.Message](
 		// The script decides whether the request arrives, and when the caller gives up.
 		expire := func() { o.finish("gives up on", errDeadline, nil) }
 		o.request = w.stage.sendRequest(describeRequest(n, o.to, args), arrive, expire)
+		w.audit.endAttempt()
 		return
 	}
+	w.audit.endAttempt()
 
 	// A large request must first leave through the caller's uplink. Its deadline counts from then on.
 	send := func() { w.network.carry(kind, n, o.to, o.fromFaultPhase, arrive) }
@@ -140,8 +142,10 @@ func (o *outgoingCall[A, R]) reply(args A, rep R) {
 		m := describeReply(o.to, o.from, args, rep)
 		m.request = o.request
 		w.stage.send(m, func() { o.finish("is answered by", nil, packet) })
+		w.audit.endAttempt()
 		return
 	}
+	w.audit.endAttempt()
 	o.to.sendReplyMaybeLate(func() {
 		replyKind := o.kind + 1 // Each kind of request is followed by the kind of its reply.
 		// The reply to a call that has ended is ignored, so it cannot depose a leader.

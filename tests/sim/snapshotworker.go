@@ -50,9 +50,11 @@ func (s *snapshotWorker) stopJobs() {
 func (s *snapshotWorker) Write(m raft.Snapshot, state io.WriterTo, done func(error)) {
 	n := s.n
 	n.w.checker.checkStep(n) // The checker may not have seen the server's latest commit yet.
+	n.w.audit.auditSnapshot(n, m)
 	n.w.checker.checkSnapshot(n, m)
 	n.w.checker.checkState(n, m.Index)
 	n.w.checker.checkRemovedServerRemembers(n)
+	n.w.audit.endAttempt()
 	var requested, written bytes.Buffer
 	_, err := state.WriteTo(&requested)
 	if err != nil {

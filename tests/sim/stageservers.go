@@ -18,15 +18,21 @@ type Server struct {
 	Number int
 	Up     bool
 	Leads  bool
-	Slow   bool // whether its disk is slow
-	Wanted bool // whether the operator wants it as a member
-	Wiped  bool // whether its disk was destroyed, so that it can never start again
+	State  raft.State // its role, if it is up
+	Slow   bool       // whether its disk is slow
+	Wanted bool       // whether the operator wants it as a member
+	Wiped  bool       // whether its disk was destroyed, so that it can never start again
 }
 
 // Server returns the summary of a server.
 func (s *Stage) Server(number int) Server {
 	n := s.node(number)
+	state := raft.Follower
+	if n.replica != nil {
+		state = n.replica.Raft().State()
+	}
 	return Server{
+		State:  state,
 		Number: number,
 		Up:     n.up,
 		Leads:  n.up && n.view.State == raft.Leader,

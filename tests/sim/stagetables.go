@@ -38,10 +38,12 @@ func (s *Stage) Status() string {
 
 // runningStatusLine describes what a running server has in memory.
 func runningStatusLine(n *node) string {
-	st := n.replica.Raft().Status()
-	last := indexAtTerm(st.LastIndex, n.view.log.at(st.LastIndex).term)
+	st := n.readMemory()
+	if st == nil {
+		return fmt.Sprintf("%s has a broken state in memory, so the logs show its disk", n.id)
+	}
 	line := fmt.Sprintf("%s@%d %v, vote %s, last %s, commit %d, applied %d",
-		n.id, st.Term, st.State, voteText(st.VotedFor), last, st.CommitIndex, st.LastApplied)
+		n.id, st.Term, st.State, voteText(st.VotedFor), st.lastEntry(), st.CommitIndex, st.LastApplied)
 	if st.SnapshotIndex > 0 {
 		line += fmt.Sprintf(", snapshot %d", st.SnapshotIndex)
 	}
@@ -72,6 +74,7 @@ func (s *Stage) Progress(number int) string {
 
 // Logs draws all logs as the paper's figures do, showing the term of each entry below its index. A dot
 // marks an entry that the server knows to be committed. Brackets mark an entry that a snapshot covers.
+// A server that is down shows what its disk holds.
 //
 //	          1   2   3
 //	n1@2     [1]  2.  2
@@ -79,8 +82,10 @@ func (s *Stage) Progress(number int) string {
 func (s *Stage) Logs() string {
 	var last raft.Index
 	var longestID int
-	for _, n := range s.w.nodes {
-		last = max(last, n.view.log.last())
+	rows := make([]logRow, len(s.w.nodes))
+	for place, n := range s.w.nodes {
+		rows[place] = s.logRowOf(n)
+		last = max(last, raft.Index(len(rows[place].terms)))
 		longestID = max(longestID, len(n.id))
 	}
 
@@ -97,21 +102,50 @@ func (s *Stage) Logs() string {
 	writeRow("", indexes)
 	for _, n := range s.w.nodes {
 		if !n.wiped {
-			writeRow(fmt.Sprintf("%s@%d", n.id, n.view.Term), logCells(&n.view))
+			writeRow(fmt.Sprintf("%s@%d", n.id, rows[n.place].term), rows[n.place].cells())
 		}
 	}
 	return b.String()
 }
 
-// logCells draws one server's log for Logs, with four columns for each entry.
-func logCells(v *view) string {
+// logRow is what Logs shows of one server.
+type logRow struct {
+	term             raft.Term
+	terms            []raft.Term // the terms of the entries, from index 1
+	snapshot, commit raft.Index
+}
+
+// logRowOf reads a running server's memory, and otherwise its disk.
+func (s *Stage) logRowOf(n *node) logRow {
+	disk := &n.diskModel.durable
+	m := n.readMemory()
+	if m == nil {
+		row := logRow{term: disk.term, snapshot: disk.snapshot}
+		for _, e := range disk.entries {
+			row.terms = append(row.terms, e.term)
+		}
+		return row
+	}
+	row := logRow{term: m.Term, snapshot: m.SnapshotIndex, commit: m.CommitIndex}
+	for i := raft.Index(1); i <= m.LastIndex; i++ {
+		term, isKnown := m.termAt(i)
+		if !isKnown && i <= s.w.checker.lastCommitted() { // The server has discarded the entry.
+			term = s.w.checker.committed[i-1].term
+		}
+		row.terms = append(row.terms, term)
+	}
+	return row
+}
+
+// cells draws the log, with four columns for each entry.
+func (r logRow) cells() string {
 	cells := ""
-	for i := raft.Index(1); i <= v.log.last(); i++ {
-		term := v.log.at(i).term
+	for k, term := range r.terms {
+		i := raft.Index(k + 1)
 		switch {
-		case i <= v.SnapshotIndex:
+		case i <= r.snapshot:
 			cells += fmt.Sprintf("%4s", fmt.Sprintf("[%d]", term))
-		case i <= v.CommitIndex:
+		case i <= r.commit:
 			cells += fmt.Sprintf("%3d.", term)
 		default:
 			cells += fmt.Sprintf("%3d ", term)

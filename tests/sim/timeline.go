@@ -16,16 +16,64 @@ import (
 // Timeline repeats a failed run with all events printed, and returns an excerpt of them. The same seed
 // gives the same run, so the failure recurs. r.Failure must not be nil.
 func (r Result) Timeline() string {
-	var events strings.Builder
 	failedAt := r.Failure.Virtual
-	w := drawWorld(Options{Seed: r.Seed, Trace: &events, All: true, lostEntry: r.Failure.LostEntry})
+	w := drawWorld(Options{Seed: r.Seed, lostEntry: r.Failure.LostEntry})
+	events := w.auditPrinted()
 	// A run that is merely too slow continues after its failure, but the later events explain nothing.
-	w.schedule(failedAt+1, func() { w.options.Trace = io.Discard })
+	w.schedule(failedAt+1, func() { w.options.Trace, w.audit = io.Discard, nil })
 	w.run()
 
 	const heading = "Seed %d fails at %d.%06d s. " +
 		"An excerpt of its last faults, elections and steps (→ sends, ⇐ receives, ⇥ is lost).\n" + MessageLegend + "\n\n"
-	return fmt.Sprintf(heading, r.Seed, failedAt/second, failedAt%second) + excerpt(events.String(), r.Failure)
+	return fmt.Sprintf(heading, r.Seed, failedAt/second, failedAt%second) + excerpt(strings.Join(events.corrected(), ""), r.Failure)
+}
+
+// eventLog collects the printed events of an audited run.
+type eventLog struct {
+	audit *auditor
+	lines []string
+}
+
+// auditPrinted prints all further events to a log, and audits them.
+func (w *world) auditPrinted() *eventLog {
+	if w.audit == nil {
+		w.audit = newAuditor()
+	}
+	w.audit.shown, w.audit.found = 0, nil // A script's events are not in the log.
+	log := &eventLog{audit: w.audit}
+	w.options.Trace, w.options.All = log, true
+	return log
+}
+
+// Write receives one event from world.printf.
+func (l *eventLog) Write(line []byte) (int, error) {
+	l.lines = append(l.lines, string(line))
+	l.audit.shown++
+	return len(line), nil
+}
+
+// faultNote marks the first event that the server's state contradicts.
+const faultNote = "  ◀ breaks a rule"
+
+func hasFaultNote(line string) bool { return strings.Contains(line, faultNote) }
+
+// corrected returns the events, with the true text in place of each false one.
+func (l *eventLog) corrected() []string {
+	lines := slices.Clone(l.lines)
+	isMarked := false
+	for _, c := range l.audit.contradictions() {
+		line := strings.Replace(lines[c.Event-1], c.claimed, c.Text, 1)
+		if c.Fault != "" && !isMarked {
+			isMarked = true
+			line = strings.TrimSuffix(line, "\n") + faultNote
+			if citation := Cite(c.Places[0]); citation != "" {
+				line += " in " + citation
+			}
+			line += "\n"
+		}
+		lines[c.Event-1] = line
+	}
+	return lines
 }
 
 // lostCommitNote marks the commit of an entry that the run loses later.
@@ -77,6 +125,7 @@ func excerpt(events string, f *Failure) string {
 	selectLast(excerptFaults, faultEvent.MatchString)
 	selectLast(excerptRaftEvents, raftEvent.MatchString)
 	selectLast(1, func(line string) bool { return strings.Contains(line, lostCommitNote) })
+	selectLast(1, hasFaultNote)
 	suspect := firstServer(f.Detail)
 	if suspect != "" {
 		selectLast(excerptSuspectEvents, func(line string) bool { return firstServer(line) == suspect })

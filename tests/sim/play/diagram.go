@@ -1,6 +1,7 @@
 package play
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -31,13 +32,13 @@ const (
 	maxRowsOfACounterexample = 50
 )
 
-// draw draws a script. notes has the remarks to draw under some transitions, by their numbers (see findings.go).
-func (s Script) draw(p *Player, withRecovery bool, maxRows int, notes map[int][]string) (diagram string, f *sim.Failure) {
+// draw draws a script. notes has the corrections and the remarks for some events, by their numbers (see findings.go).
+func (s Script) draw(p *Player, withRecovery bool, maxRows int, notes map[int]note) (diagram string, f *sim.Failure) {
 	if !s.startsWithCluster() {
 		return noCluster + "\n", nil
 	}
 	clusterCommand, commands := s[0], s[1:]
-	d := &drawing{title: clusterCommand, notes: notes}
+	d := &drawing{title: clusterCommand, notes: notes, player: p}
 	p.Watch = d.watch
 	output := p.Do(clusterCommand)
 	if p.Stage == nil { // The "cluster" command is invalid, and the output says why.
@@ -61,11 +62,17 @@ func (s Script) draw(p *Player, withRecovery bool, maxRows int, notes map[int][]
 		d.abridge(firstRow, maxRows)
 	}
 	text += d.finish() + "\n" + p.Stage.Logs()
+	if p.audits {
+		text += "\n" + p.Stage.Status()
+	}
 	failedInScript := p.failed()
 	f = p.end(withRecovery)
 	if f != nil {
 		when := choose(failedInScript, "", "when all faults end: ")
 		verdict := fmt.Sprintf("CHECK FAILED: %s%s: %s", when, f.Check, firstLine(f.Detail))
+		if p.audits && !failedInScript {
+			text += p.Stage.FailedRecovery()
+		}
 		text += "\n" + paragraph(verdict) + "\n"
 	}
 	return text, f
@@ -84,19 +91,22 @@ type drawing struct {
 	undrawn      string // the current command, or "" once it has a row
 	commandCount int    // the number of commands so far, not counting the title
 
-	notes       map[int][]string // see draw
-	transitions int              // the number of transitions so far
+	player    *Player
+	notes     map[int]note // see draw
+	events    int          // the number of events so far
+	hasFailed bool         // whether a check has failed, after which the servers do nothing
 }
 
 // begin is called before each command but the first.
 func (d *drawing) begin(command string) {
 	d.drawCommand()
+	d.readRoles()
 	d.commandCount++
 	d.undrawn = command
 }
 
 // abridge omits the middle of the step that begins at firstRow, if the step has more than maxRows rows. The
-// beginning shows what goes wrong, and the end shows how a check fails.
+// beginning shows what goes wrong, and the end shows how a check fails. A remark stays, with the row above it.
 func (d *drawing) abridge(firstRow, maxRows int) {
 	if len(d.rows)-firstRow <= maxRows {
 		return
@@ -104,8 +114,20 @@ func (d *drawing) abridge(firstRow, maxRows int) {
 	endRows := maxRows / 5
 	from := firstRow + maxRows - endRows - 1
 	to := len(d.rows) - endRows
-	gap := drawnRow{Row: Row{Text: fmt.Sprintf("… %d rows are omitted", to-from)}}
-	d.rows = slices.Replace(d.rows, from, to, gap)
+	var middle []drawnRow
+	omitted := 0
+	for k := from; k <= to; k++ {
+		if k < to && d.rows[k].Mark != MarkNote && d.rows[k+1].Mark != MarkNote {
+			omitted++
+			continue
+		}
+		if omitted > 0 {
+			middle = append(middle, drawnRow{Row: Row{Text: fmt.Sprintf("… %d rows are omitted", omitted)}})
+			omitted = 0
+		}
+		middle = append(middle, d.rows[k])
+	}
+	d.rows = slices.Replace(d.rows, from, to+1, middle...)
 }
 
 // drawCommand draws the current command in a row of its own, unless the command has been drawn already.
@@ -116,19 +138,18 @@ func (d *drawing) drawCommand() {
 }
 
 // watch draws an event, and then updates the lane of its server. The events of the "cluster" command only
-// set up the lanes, and a failed check is reported below the diagram.
+// set up the lanes.
 func (d *drawing) watch(e sim.StageEvent) {
 	d.nameLane(e.At)
 	d.nameLane(e.Peer)
+	d.events++
+	note := d.notes[d.events]
 	isSetup := d.commandCount == 0
-	isFailedCheck := e.Kind == sim.Broken
-	if !isSetup && !isFailedCheck {
+	if !isSetup && !d.hasFailed {
+		e.Text = cmp.Or(note.trueText, e.Text)
 		d.drawEvent(e)
-	}
-	if e.Kind == sim.Transition {
-		d.transitions++
-		for _, note := range d.notes[d.transitions] {
-			d.addRow(Row{Margin: "  >>>", At: e.At.Number, Mark: MarkNote, Text: note})
+		for _, remark := range note.remarks {
+			d.addRemark(e.At.Number, remark)
 		}
 	}
 	if e.At.Number == noServer {
@@ -147,6 +168,20 @@ func (d *drawing) watch(e sim.StageEvent) {
 	}
 }
 
+// readRoles gives each lane the real role of its server. A server may change its role after it has reported a
+// rule, or without reporting one.
+func (d *drawing) readRoles() {
+	stage := d.player.Stage
+	for k := range min(len(d.Lanes), stage.Servers()) {
+		d.Lanes[k].State = stage.Server(k + 1).State
+	}
+}
+
+// addRemark adds a row that points at the row above, in the lane of a server or in no lane.
+func (d *drawing) addRemark(server int, text string) {
+	d.addRow(Row{Margin: "  >>>", At: server, Mark: MarkNote, Text: text})
+}
+
 // nameLane makes sure that a server has a lane with its name.
 func (d *drawing) nameLane(server sim.ServerRef) {
 	if server.Number == noServer {
@@ -160,7 +195,15 @@ func (d *drawing) nameLane(server sim.ServerRef) {
 
 // drawEvent adds the rows of an event. An arrow replaces the command that delivered or lost its message.
 func (d *drawing) drawEvent(e sim.StageEvent) {
+	if e.Kind != sim.Transition {
+		d.readRoles()
+	}
 	switch e.Kind {
+	case sim.Broken:
+		d.hasFailed = true
+		d.drawCommand()
+		d.addRemark(noServer, "THE CHECK FAILS HERE")
+		return
 	case sim.Received:
 		d.addRow(Row{From: e.Peer.Number, To: e.At.Number, Text: e.Label + " " + e.Text})
 		return

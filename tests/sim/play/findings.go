@@ -2,6 +2,7 @@ package play
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"dbdb/raft"
@@ -12,17 +13,17 @@ import (
 //
 // A check often fails long after the bug has struck. For example, a leader commits an entry too early, and the check
 // fails only at the innocent election that loses the entry. So the witness (witness.go) judges every transition
-// against the conditions of its rule.
+// against the conditions of its rule. The Stage's audit adds the events that the server's own state contradicts.
 
-// transition is a rule that a server has followed in a script.
-type transition struct {
+// occurrence is an event of a script.
+type occurrence struct {
 	sim.StageEvent
-	number int // counts the script's transitions, from 1
+	number int // counts the script's events, from 1
 	step   int // the number of the command that caused it
 	fault  fault
 }
 
-// fault says how a transition contradicts its rule. Its zero value means that the transition is right.
+// fault says how an event contradicts its rule, or its server's state. Its zero value means that the event is right.
 type fault struct {
 	text   string   // what the server did, and what speaks against it
 	places []string // the keys of the code that may be responsible (see sim.Places)
@@ -30,44 +31,53 @@ type fault struct {
 
 // findings are what a story points at.
 type findings struct {
-	// firstFault is the first transition that contradicts its rule, or nil. Later faults may be only its consequences.
-	firstFault *transition
-	lostEntry  raft.Index  // the committed entry that the failure loses, or 0
-	lostCommit *transition // the first commit of that entry, or nil
+	// firstFault is the first event with a fault, or nil. Later faults may be only its consequences.
+	firstFault     *occurrence
+	lostEntry      raft.Index  // the committed entry that the failure loses, or 0
+	lostCommit     *occurrence // the first commit of that entry, or nil
+	contradictions []sim.Contradiction
 	// These fields are the leads if there is no fault.
 	checked []string     // the keys of the code that the failed check guards (see sim.Places)
-	last    []transition // the last transitions before the failure, unless it comes only in the recovery
+	last    []occurrence // the last transitions before the failure, unless it comes only in the recovery
 }
 
 const maxLastRules = 4
 
-// investigate plays a script with its recovery, and examines the transitions of the script itself.
+// investigate plays a script with its recovery, and examines the events of the script itself.
 func (s Script) investigate() findings {
 	var w Witness
-	var all []transition
+	var all []occurrence
 	step := -1 // The "cluster" command is step 0.
-	p := &Player{Step: func(string) { step++ }}
-	isInScript := true
+	p := &Player{audits: true, Step: func(string) { step++ }}
 	p.Watch = func(e sim.StageEvent) {
-		if !isInScript {
-			return
+		t := occurrence{StageEvent: e, number: len(all) + 1, step: step}
+		if !p.failed() {
+			observed := w.Observe(p.Stage, e)
+			if e.Kind == sim.Transition && p.Stage != nil {
+				t.fault = w.findFault(e, observed)
+			}
 		}
-		observed := w.Observe(p.Stage, e)
-		if e.Kind != sim.Transition {
-			return
-		}
-		t := transition{StageEvent: e, number: len(all) + 1, step: step}
-		if p.Stage != nil {
-			t.fault = w.findFault(e, observed)
+		if t.fault.text != "" {
+			t.fault.text = e.At.Name + " " + t.fault.text
 		}
 		all = append(all, t)
 	}
 	p.play(s)
-	isInScript = false
+	if p.Stage == nil {
+		return findings{}
+	}
 
-	var found findings
+	found := findings{contradictions: p.Stage.Contradictions()}
+	for _, c := range found.contradictions {
+		t := &all[c.Event-1]
+		t.Text = c.Text
+		if t.fault.text == "" { // The witness knows the conditions of a rule, so it points at the code more exactly.
+			t.fault = fault{c.Fault, c.Places}
+		}
+	}
 	if p.failed() {
-		found.last = all[max(0, len(all)-maxLastRules):]
+		rules := slices.DeleteFunc(slices.Clone(all), func(t occurrence) bool { return t.Kind != sim.Transition })
+		found.last = rules[max(0, len(rules)-maxLastRules):]
 	}
 	if failure := p.end(WithRecovery); failure != nil {
 		found.lostEntry = failure.LostEntry
@@ -169,14 +179,28 @@ func (w *Witness) placeOfTermCheck(e sim.StageEvent) string {
 	return string(raft.RuleAppendStale)
 }
 
-// notes returns the remarks that a diagram draws under transitions, by their numbers.
-func (f findings) notes() map[int][]string {
-	notes := map[int][]string{}
+// note is what a diagram adds to an event.
+type note struct {
+	trueText string   // replaces the event's text, unless it is empty
+	remarks  []string // are drawn under the event
+}
+
+// notes returns the notes of a diagram, by the numbers of their events.
+func (f findings) notes() map[int]note {
+	notes := map[int]note{}
+	for _, c := range f.contradictions {
+		notes[c.Event] = note{trueText: c.Text}
+	}
+	remark := func(t *occurrence, text string) {
+		n := notes[t.number]
+		n.remarks = append(n.remarks, text)
+		notes[t.number] = n
+	}
 	if t := f.firstFault; t != nil {
-		notes[t.number] = append(notes[t.number], "BREAKS A RULE (see below)")
+		remark(t, "BREAKS A RULE (see below)")
 	}
 	if t := f.lostCommit; t != nil {
-		notes[t.number] = append(notes[t.number], fmt.Sprintf("COMMITS ENTRY %d, WHICH IS LOST LATER", f.lostEntry))
+		remark(t, fmt.Sprintf("COMMITS ENTRY %d, WHICH IS LOST LATER", f.lostEntry))
 	}
 	return notes
 }
@@ -185,11 +209,14 @@ func (f findings) notes() map[int][]string {
 func (f findings) String() string {
 	var b strings.Builder
 	if t := f.firstFault; t != nil {
-		fmt.Fprintf(&b, "\n%s\n", paragraph(fmt.Sprintf("Step %d breaks a rule: %s %s.", t.step, t.At.Name, t.fault.text)))
+		fmt.Fprintf(&b, "\n%s\n", paragraph(fmt.Sprintf("Step %d breaks a rule: %s.", t.step, t.fault.text)))
 		b.WriteString(cite("decided in", t.fault.places))
 	}
 	if t := f.lostCommit; t != nil {
 		fmt.Fprintf(&b, "\nStep %d commits the entry that is lost: %s %s.\n", t.step, t.At.Name, t.Text)
+		if t.fault.text == "" {
+			b.WriteString("That commit follows its rule: the leader had the replies that it needs.\n")
+		}
 	}
 	switch {
 	case f.firstFault != nil:

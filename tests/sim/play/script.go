@@ -59,6 +59,8 @@ type Player struct {
 	// it violates a property of the paper's Figure 3, or a guarantee to a client.
 	PromisesOnly bool
 
+	audits bool // see sim.StageOptions.Audit
+
 	// The following callbacks are optional.
 	Tell  func(line string)    // called with each event, as a line of a transcript
 	Watch func(sim.StageEvent) // called with each event
@@ -162,6 +164,7 @@ func (p *Player) parseCluster(w *words) action {
 	o := w.clusterOptions()
 	o.Tell, o.Watch = p.Tell, p.Watch
 	o.PromisesOnly = p.PromisesOnly
+	o.Audit = p.audits
 	return func(*sim.Stage) string {
 		p.end(WithoutRecovery) // A script may start over with another cluster.
 		p.Stage = sim.NewStage(o)

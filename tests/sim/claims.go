@@ -1,0 +1,203 @@
+package sim
+
+import (
+	"cmp"
+	"fmt"
+
+	"dbdb/raft"
+)
+
+// This file says what each rule and each message claims about its server, for the auditor (audit.go).
+// A function here returns "" if a state bears out the claim. Otherwise it returns the truth, as a
+// phrase that follows the server's name.
+
+// unless returns the formatted truth, unless the claim holds.
+func unless(holds bool, format string, args ...any) string {
+	if holds {
+		return ""
+	}
+	return fmt.Sprintf(format, args...)
+}
+
+func (m *memory) unlessHas(i raft.Index, term raft.Term) string {
+	return unless(m.mayHave(i, term), "%s", m.describeIndex(i))
+}
+
+func (m *memory) unlessInTerm(term raft.Term) string {
+	return unless(m.Term == term, "is in term %d", m.Term)
+}
+
+func (m *memory) unlessIs(state raft.State) string {
+	return unless(m.State == state, "is a %v", m.State)
+}
+
+func (m *memory) unlessVotedFor(candidate raft.NodeID) string {
+	return unless(m.VotedFor == candidate, "has votedFor %s", voteText(m.VotedFor))
+}
+
+// truthOfRule tests the phrase of a rule in rulePhrases, for server n in the state m. The rules that
+// are missing here only tell of an input or of a reply.
+func truthOfRule(n *node, e raft.Event, m *memory) string {
+	return cmp.Or(truthOfRole(e, m), truthOfLog(e, m), truthOfMembers(e, m), truthOfFollower(n, e, m))
+}
+
+func truthOfRole(e raft.Event, m *memory) string {
+	switch e.Rule {
+	case raft.RuleHigherTerm:
+		return m.unlessInTerm(e.Of)
+	case raft.RulePreVote:
+		return m.unlessIs(raft.PreCandidate)
+	case raft.RuleCampaign, raft.RuleLateVote:
+		return m.unlessIs(raft.Candidate)
+	case raft.RuleWonElection:
+		return m.unlessIs(raft.Leader)
+	case raft.RuleLostElection, raft.RuleNewLeader:
+		return cmp.Or(m.unlessIs(raft.Follower), unless(m.Leader == e.Peer, "takes %s for the leader", voteText(m.Leader)))
+	case raft.RuleGiveWay:
+		return m.unlessIs(raft.Follower)
+	case raft.RuleQuorumLost, raft.RuleCommitStalled:
+		return unless(m.State != raft.Leader, "still leads")
+	case raft.RuleRemovedLeader:
+		return cmp.Or(unless(m.State != raft.Leader, "still leads"), unless(!m.Configuration.IsVoter(m.ID), "is a voter"))
+	case raft.RuleVoteGranted:
+		return m.unlessVotedFor(e.Peer)
+	case raft.RuleVoteRefused, raft.RulePreVoteRefused:
+		own := e.Refusal
+		isNewer := cmp.Or(cmp.Compare(own.LastTerm, e.Of), cmp.Compare(own.LastIndex, e.Index)) > 0
+		const format = "does not vote for %s's log to %s, while its own log ends at %s"
+		return unless(own.LastIndex == 0 || isNewer, format, e.Peer, indexAtTerm(e.Index, e.Of), m.lastEntry())
+	case raft.RuleVoteStaleTerm, raft.RuleAppendStale, raft.RuleSnapshotStale:
+		return unless(e.Of < m.Term, "refuses %s's request of term %d, while it is in term %d", e.Peer, e.Of, m.Term)
+	case raft.RuleTransfer:
+		return unless(m.transferring, "starts no transfer")
+	case raft.RuleTransferOver:
+		return unless(!m.transferring, "still hands over to %s", e.Peer)
+	}
+	return ""
+}
+
+func truthOfLog(e raft.Event, m *memory) string {
+	term, isKnown := m.termAt(e.Index)
+	hasEntry := isKnown && term == e.Of
+	switch e.Rule {
+	case raft.RulePropose, raft.RuleNoop, raft.RuleAppend:
+		return m.unlessHas(e.Index, e.Of)
+	case raft.RuleAppendMismatch:
+		return unless(!hasEntry, "refuses %s, while it %s", e.Peer, m.describeIndex(e.Index))
+	case raft.RuleTruncate:
+		return unless(!hasEntry, "still %s", m.describeIndex(e.Index))
+	case raft.RuleCommit, raft.RuleFollowCommit:
+		return unless(m.CommitIndex >= e.Index, "has committed only up to %d", m.CommitIndex)
+	case raft.RuleReadWaits:
+		return unless(e.Of != m.Term, "delays the read, with entry %d of its term committed", e.Index)
+	case raft.RuleSnapshotTaken, raft.RuleSnapshotInstalled:
+		isCurrent := m.snapshot.Index == e.Index && m.snapshot.Term == e.Of
+		return cmp.Or(
+			unless(isCurrent, "has a snapshot through %s", indexAtTerm(m.snapshot.Index, m.snapshot.Term)),
+			m.unlessHas(e.Index, e.Of),
+			unless(m.CommitIndex >= e.Index, "has a snapshot through %d, but commitIndex %d", e.Index, m.CommitIndex),
+			unless(m.LastApplied >= e.Index, "has a snapshot through %d, but lastApplied %d", e.Index, m.LastApplied),
+		)
+	}
+	return ""
+}
+
+func truthOfMembers(e raft.Event, m *memory) string {
+	_, isMember := m.Configuration.Member(e.Peer)
+	switch e.Rule {
+	case raft.RuleConfigAppend:
+		return unless(m.ConfigurationIndex >= e.Index, "still uses the configuration at %d", m.ConfigurationIndex)
+	case raft.RuleConfigRollback:
+		// The leader's entry at that index may be a configuration too.
+		isReplaced := m.hasConfigurationAt(e.Index) && !m.mayHave(e.Index, e.Of)
+		return unless(m.ConfigurationIndex != e.Index || isReplaced, "still uses the configuration at %d", e.Index)
+	case raft.RuleCaughtUp:
+		return unless(m.Configuration.IsVoter(e.Peer), "leaves %s without a vote", e.Peer)
+	case raft.RuleRemove:
+		return unless(!isMember, "keeps %s as a member", e.Peer)
+	case raft.RuleVersion:
+		return unless(m.Configuration.Version == uint64(e.Of), "stays at version %d", m.Configuration.Version)
+	}
+	return ""
+}
+
+// truthOfFollower tests what leader n claims to know about a follower.
+func truthOfFollower(n *node, e raft.Event, m *memory) string {
+	if e.Rule != raft.RuleMatch && e.Rule != raft.RuleSnapshotAccepted {
+		return ""
+	}
+	match := m.follower(e.Peer).MatchIndex
+	disk := &n.w.find(e.Peer).diskModel.durable
+	mayHaveTruncated := disk.term > e.Term
+	isOnDisk := disk.at(e.Index).term == e.Of || mayHaveTruncated
+	return cmp.Or(
+		unless(match >= e.Index, "has matchIndex %d for %s", match, e.Peer),
+		unless(isOnDisk, "believes that %s has %s, which is not on that disk", e.Peer, indexAtTerm(e.Index, e.Of)),
+	)
+}
+
+// truthOfRequest tests a request against its sender's state. builder is the key of the code that built it.
+func truthOfRequest(args any, m *memory) (truth, builder string) {
+	switch a := args.(type) {
+	case raft.RequestVoteArgs:
+		if a.PreVote && a.Term != m.Term+1 {
+			return fmt.Sprintf("would campaign in term %d", m.Term+1), placeOfPreVoteTerm
+		}
+		if !a.PreVote && a.Term != m.Term {
+			return m.unlessInTerm(a.Term), placeOfVoteTerm
+		}
+		namesLastEntry := a.LastLogIndex == m.LastIndex && a.LastLogTerm == m.lastTerm
+		return unless(namesLastEntry, "has a log that ends at %s", m.lastEntry()), placeOfVoteRequest
+	case raft.AppendEntriesArgs:
+		truth = cmp.Or(m.unlessInTerm(a.Term), m.unlessHas(a.PrevLogIndex, a.PrevLogTerm))
+		for _, e := range a.Entries {
+			truth = cmp.Or(truth, m.unlessHas(e.Index, e.Term))
+		}
+		// A follower commits nothing beyond the request's last entry, so a leader need not tell it more.
+		isCommitTrue := a.LeaderCommit <= m.CommitIndex && a.LeaderCommit >= min(m.CommitIndex, ackOf(a).last)
+		truth = cmp.Or(truth, unless(isCommitTrue, "has commitIndex %d", m.CommitIndex))
+		return truth, choose(len(a.Entries) == 0, placeOfHeartbeat, placeOfEntries)
+	case raft.InstallSnapshotArgs:
+		namesSnapshot := a.LastIncludedIndex == m.snapshot.Index && a.LastIncludedTerm == m.snapshot.Term
+		truth = unless(namesSnapshot, "has a snapshot through %s", indexAtTerm(m.snapshot.Index, m.snapshot.Term))
+		return cmp.Or(m.unlessInTerm(a.Term), truth), placeOfChunk
+	case raft.TimeoutNowArgs:
+		return m.unlessInTerm(a.Term), placeOfTimeoutNow
+	}
+	return "", ""
+}
+
+// truthOfReply is like truthOfRequest, for the reply to the request args.
+func truthOfReply(args, reply any, m *memory) (truth, builder string) {
+	switch r := reply.(type) {
+	case raft.RequestVoteReply:
+		a := args.(raft.RequestVoteArgs)
+		if r.VoteGranted && !a.PreVote {
+			return cmp.Or(m.unlessInTerm(r.Term), m.unlessVotedFor(a.CandidateID)), placeOfVote
+		}
+		return m.unlessInTerm(r.Term), placeOfVoteReply
+	case raft.AppendEntriesReply:
+		acked := ackOf(args.(raft.AppendEntriesArgs))
+		switch {
+		case r.Success:
+			return cmp.Or(m.unlessInTerm(r.Term), m.unlessHas(acked.last, acked.lastTerm)), placeOfAppendReply
+		case r.ConflictIndex == 0:
+			return m.unlessInTerm(r.Term), placeOfAppendReply
+		case r.ConflictTerm == 0:
+			truth = unless(m.LastIndex < r.ConflictIndex, "has a log that ends at %s", m.lastEntry())
+		default:
+			truth = m.unlessHas(r.ConflictIndex, r.ConflictTerm)
+		}
+		return cmp.Or(m.unlessInTerm(r.Term), truth), placeOfConflict
+	case raft.InstallSnapshotReply:
+		if a := args.(raft.InstallSnapshotArgs); r.Installed {
+			truth = m.unlessHas(a.LastIncludedIndex, a.LastIncludedTerm)
+		}
+		return cmp.Or(m.unlessInTerm(r.Term), truth), placeOfChunkReply
+	case raft.TimeoutNowReply:
+		return m.unlessInTerm(r.Term), placeOfTimeoutNowReply
+	case raft.ReadIndexReply:
+		return unless(!r.Success || r.Index == m.CommitIndex, "has commitIndex %d", m.CommitIndex), placeOfReadIndex
+	}
+	return "", ""
+}
