@@ -52,5 +52,5 @@ func TestBlankLinesAreCountedButNotKept(t *testing.T) {
 	}
 
 	assert.Equal(t, blankLines+1, r.line)
-	assert.Less(t, r.pending.Cap(), blankLines/4, "the decoder scans all pending blanks again after each read")
+	assert.Less(t, r.pending.Cap(), blankLines/4, "the reader must not hold the blanks in memory")
 }
