@@ -163,6 +163,9 @@ func (r *recovery) read(fsys wal.FS, name string) (err error) {
 	}
 	defer func() { err = errors.Join(err, dir.Close()) }()
 	r.state = dir.Log().Restored()
+	if err := replay.CheckVersion(r.DataDir, r.state); err != nil {
+		return err
+	}
 	store, warnings, err := replay.Store(r.state, dir.Snapshots().Load)
 	if err != nil {
 		return err

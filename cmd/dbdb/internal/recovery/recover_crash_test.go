@@ -1,12 +1,14 @@
 package recovery
 
 import (
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"strings"
 	"testing"
 
 	"dbdb/cmd/dbdb/internal/clockindex"
+	"dbdb/cmd/dbdb/internal/replay"
 	"dbdb/kvstore"
 	"dbdb/raft"
 	"dbdb/raft/wal"
@@ -48,6 +50,24 @@ func survivorDisk(t *testing.T, seed uint64) *simdisk.Disk {
 	}}))
 	require.NoError(t, dir.Close())
 	return disk
+}
+
+// A newer binary has raised the cluster version, and the operator has then gone back to this binary.
+func TestDataOfANewerClusterVersionIsNotRecovered(t *testing.T) {
+	disk := survivorDisk(t, 1)
+	dir, err := wal.Open(disk, "/data", wal.Options{Node: "node1", SegmentBytes: 4096})
+	require.NoError(t, err)
+	raised := replay.Configuration(dir.Log().Restored())
+	raised.Version++
+	raise := raft.Entry{Index: 3, Term: 4, Kind: raft.EntryConfiguration, Data: raised.Encode()}
+	require.NoError(t, dir.Log().Save(raft.Save{Term: 9, VotedFor: "node2.b", Entries: []raft.Entry{raise}}))
+	require.NoError(t, dir.Close())
+	r := recovery{Config: Config{DataDir: "/data", Out: io.Discard}}
+
+	err = r.read(disk, "node1")
+
+	assert.ErrorIs(t, err, raft.ErrNewerVersion)
+	assert.ErrorContains(t, err, fmt.Sprint("/data has cluster version ", raised.Version))
 }
 
 func TestRecoveryWarnsOfACommandThatItSkips(t *testing.T) {

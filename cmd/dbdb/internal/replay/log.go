@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"fmt"
 	"slices"
 
 	"dbdb/raft"
@@ -23,4 +24,15 @@ func LastEntry(disk raft.Restored) (raft.Index, raft.Term) {
 		return disk.Entries[n-1].Index, disk.Entries[n-1].Term
 	}
 	return disk.Snapshot.Index, disk.Snapshot.Term
+}
+
+// CheckVersion fails if a log has a cluster version that this binary does not support. The binary would skip the
+// commands that it does not know, and every peer would refuse its connections.
+func CheckVersion(dataDir string, restored raft.Restored) error {
+	version := Configuration(restored).Version
+	if version <= raft.MaxVersion() {
+		return nil
+	}
+	return fmt.Errorf("%w: %s has cluster version %d, and this dbdb supports versions up to %d; run the dbdb that wrote it, or a later release",
+		raft.ErrNewerVersion, dataDir, version, raft.MaxVersion())
 }

@@ -18,6 +18,7 @@ import (
 	"dbdb/cmd/dbdb/internal/app"
 	"dbdb/cmd/dbdb/internal/apptest"
 	"dbdb/cmd/dbdb/internal/cli"
+	"dbdb/cmd/dbdb/internal/replay"
 	"dbdb/kvstore/api"
 	"dbdb/kvstore/cluster"
 	"dbdb/raft"
@@ -362,6 +363,26 @@ func TestNodeExitsOnDataOfNewerVersion(t *testing.T) {
 		node1.Start()
 		assert.Equal(t, app.ExitData, node1.AwaitExit())
 		assert.Contains(t, node1.Log.String(), "a newer version is needed: the snapshot has format 5")
+	})
+}
+
+// A newer binary has raised the cluster version, and the operator has then gone back to this binary.
+func TestNodeExitsOnDataOfANewerClusterVersion(t *testing.T) {
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1 := m.NewNode("node1").Start("--bootstrap").AwaitReady()
+		st := node1.Status()
+		node1.ShutDown()
+		node1.WithData(func(dir *wal.Dir) error {
+			raised := replay.Configuration(dir.Log().Restored())
+			raised.Version++
+			entry := raft.Entry{Index: st.LastIndex + 1, Term: st.Term, Kind: raft.EntryConfiguration, Data: raised.Encode()}
+			return dir.Log().Save(raft.Save{Term: st.Term, VotedFor: raft.NodeID(st.ID), Entries: []raft.Entry{entry}})
+		})
+
+		node1.Start()
+
+		assert.Equal(t, app.ExitData, node1.AwaitExit())
+		assert.Contains(t, node1.Log.String(), fmt.Sprint(node1.Dir, " has cluster version ", raft.MaxVersion()+1))
 	})
 }
 
