@@ -75,6 +75,17 @@ func TestMakeRunNamesSeparateDataAtItsStart(t *testing.T) {
 	testkit.Eventually(t, "the script names its data", func() bool { return strings.Contains(screen.String(), "in data/learn") })
 }
 
+func TestMakeRunNamesTheRemedyForUnusableData(t *testing.T) {
+	cmd := runScript(t, `exec "$@"`)
+	const refusingNode = "#!/bin/sh\nexit 3\n" // This exit code says that the data directory cannot be used.
+	require.NoError(t, os.WriteFile(filepath.Join(cmd.Dir, "node"), []byte(refusingNode), 0o700))
+
+	output, err := cmd.CombinedOutput()
+
+	assert.Error(t, err)
+	assert.Contains(t, string(output), "make clean-data")
+}
+
 func TestLogOfMakeRunSurvivesCtrlBackslash(t *testing.T) {
 	if signal.Ignored(os.Interrupt) {
 		t.Skip("a background job ignores Ctrl-C")
