@@ -49,6 +49,8 @@
 //	     └───┼─────┘
 //	      history             operations, violations and verdicts
 //
+// Packages workload and model also import spec, to which a student adds an operation.
+//
 // Before the suite, make partition runs the command in the folder core. Package dbdb/tests/verdict joins the findings
 // of both.
 //

@@ -115,6 +115,8 @@ func drawDisabledWorkloads(rng *rand.Rand) (disabled []string) {
 	for _, guarantee := range OptionalWorkloads {
 		odds := 2
 		switch guarantee {
+		case history.Operations:
+			continue // A student's own operation must meet every fault, so only shrinking leaves this workload out.
 		case history.Atomicity, history.ExactlyOnce, history.Watches:
 			odds = 4 // These workloads cover the most code, so they are left out less often.
 		}
@@ -157,8 +159,10 @@ func (w *World) prepareForStrikes() {
 	w.OnlyStrikes = true
 	w.Interrupts, w.TLS, w.StormAtStart = false, false, false
 	w.Quota = useDefault
-	// The workload for TTLs stays, because a leader proposes expiries even while no client writes.
-	w.DisabledWorkloads = slices.DeleteFunc(slices.Clone(OptionalWorkloads), func(g string) bool { return g == history.TTLs })
+	// The workload for TTLs stays, because a leader proposes expiries even while no client writes. The workload
+	// for operations runs in every world.
+	stays := func(guarantee string) bool { return guarantee == history.TTLs || guarantee == history.Operations }
+	w.DisabledWorkloads = slices.DeleteFunc(slices.Clone(OptionalWorkloads), stays)
 }
 
 // prepareToMeasureLatency removes whatever would delay a request, apart from the links and disks.
