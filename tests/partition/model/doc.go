@@ -13,6 +13,7 @@
 //   - realtime.go: the check of linearizability.
 //   - vanished.go: the limits on keys that vanish at an unknown index.
 //   - mismatch.go: the evidence for a response that contradicts the reference store.
+//   - rounds.go: a separate check, for the operations of package spec.
 //
 // This package is dbdb's own, and promises nothing to other programs.
 //

@@ -16,7 +16,8 @@ type History struct {
 	// AppliedTwice is set once a client or Check has seen one write at two log indexes, or with two results.
 	AppliedTwice atomic.Bool
 
-	mu     sync.Mutex // protects writes and views
+	mu     sync.Mutex // protects the fields below
+	rounds []Round
 	writes []*Write
 	// A view is a series of reads that build on each other: all batches of one watch, or any other read alone. No view
 	// is empty.
@@ -43,6 +44,13 @@ func (h *History) AddView(batches ...*Read) {
 	if len(batches) > 0 {
 		h.views = append(h.views, batches)
 	}
+}
+
+// AddRound records a round that has ended.
+func (h *History) AddRound(round Round) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.rounds = append(h.rounds, round)
 }
 
 // WritesSoFar returns the writes in the order in which they were recorded. Clients only ever append to that list, so

@@ -26,9 +26,15 @@ type model struct {
 	dispute *history.Violation
 }
 
-// Check returns the violations in a history, in the order of their times. The first violation often causes the others.
-// Call it only after all clients have stopped. It fills in the Index of each write whose index only a read shows.
+// Check returns the violations in a history. Call it only after all clients have stopped.
 func (h *History) Check() []history.Violation {
+	// The rounds come last. If plain reads and writes are wrong too, the bug is hardly in one operation.
+	return append(h.checkViews(), checkRounds(h.rounds, maxSearchSteps)...)
+}
+
+// checkViews returns the violations in the writes and the views, in the order of their times. The first violation often
+// causes the others. It fills in the Index of each write whose index only a read shows.
+func (h *History) checkViews() []history.Violation {
 	m := model{losses: map[string]int{}}
 
 	// 1. Rebuild the log from the responses, and apply it to a reference store.

@@ -20,6 +20,8 @@
 //   - backup.go exports and imports the keys.
 //   - overflow.go writes more data than a page or a node's change buffer holds.
 //
+// rounds.go sends the operations of package spec, on keys of its own. Package model judges those too.
+//
 // wire.go has the formats of the HTTP API, for all workloads.
 //
 // The odds of random choices, such as run.OneIn(4), and the pauses of Env.Think only set the mix of a workload. No

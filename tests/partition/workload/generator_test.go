@@ -8,30 +8,24 @@ import (
 	"testing"
 
 	"dbdb/kvstore"
+	"dbdb/tests/partition/spec"
 )
 
-// unmodeled lists the operations that the suite deliberately leaves out, each with a reason. For example, the model
-// recognizes a write by its unique value, so it could not follow an operation that increments a value.
-var unmodeled = map[kvstore.Op]string{}
-
-// The generator must draw every operation of the store, unless unmodeled excuses that operation.
 func TestEveryOperationIsModeled(t *testing.T) {
-	const writes = 10_000 // So many writes include even the rarest kind of action.
+	const draws = 10_000 // So many draws include even the rarest kind of operation.
 	gen := generator{coldKeys: fewKeys, largestValue: smallValueSize, transactions: true}
 
 	isDrawn := map[string]bool{}
-	for range writes {
+	for range draws {
+		isDrawn[spec.Draw("x").Op] = true
 		for _, action := range gen.write() {
 			isDrawn[action.Kind] = true
 		}
 	}
 
 	for _, op := range storeOperations() {
-		isExcused := unmodeled[op] != ""
-		if !isDrawn[op.String()] && !isExcused {
-			t.Errorf("the partition suite never sends %v: add it to generator.action, rawUser.write, clientOp "+
-				"and model's reference.apply, or give a reason in unmodeled "+
-				"(tests/partition/workload/generator_test.go)", op)
+		if !isDrawn[op.String()] {
+			t.Errorf("the partition suite never sends %v: add it to Draw and Apply in tests/partition/spec/spec.go", op)
 		}
 	}
 }
