@@ -47,7 +47,35 @@ func TestProjectIncr(t *testing.T) {
 		assert.Contains(t, output, missing)
 	}
 	assert.NotRegexp(t, "incr/(effect|atomicity|error|JSON|permission)", output)
-	requireOutcome(t, slices.Concat(project(t, "incr"), project(t, "incr-finish")), false, args...)
+	requireOutcome(t, finishedIncr(t), false, args...)
+}
+
+// finishedIncr returns the edits that add incr to the store, and to the partition suite.
+func finishedIncr(t *testing.T) []mutant.Edit {
+	return slices.Concat(project(t, "incr"), project(t, "incr-finish"), project(t, "incr-spec"))
+}
+
+func TestProjectIncrSurvivesFaults(t *testing.T) {
+	inRoot(t)
+	output := requireOutcome(t, finishedIncr(t), false,
+		"./tests/partition", "-run=^TestGuarantees$", "-v", "-backend=virtual", "-seed=1", "-seeds=10")
+	assert.Regexp(t, `(?m)^operations +pass`, output)
+}
+
+func TestProjectIncrCountsTwiceAfterACarelessRetry(t *testing.T) {
+	inRoot(t)
+	edits := slices.Concat(finishedIncr(t), project(t, "incr-careless-retry"))
+	output := requireOutcome(t, edits, true, checkGuarantee(mutant.Mutant{Guarantee: "operations"})...)
+	assert.Contains(t, output, "operations is violated")
+	assert.Regexp(t, `"op":"incr".* sent \d times`, output)
+}
+
+func TestProjectIncrThatRangesOverAMapMakesReplicasDiffer(t *testing.T) {
+	inRoot(t)
+	edits := slices.Concat(finishedIncr(t), project(t, "incr-map-order"))
+	output := requireOutcome(t, edits, true, checkGuarantee(mutant.Mutant{Guarantee: "replicas"})...)
+	assert.Regexp(t, `(?m)^replicas +FAIL`, output)
+	assert.Contains(t, output, "Does it range over a map")
 }
 
 // No shipped operation rejects a command whose conditions hold, so only this edit reaches those checks.
