@@ -53,7 +53,7 @@ func examples(tallies []Tally) (text string) {
 			example := found[k]
 			text += fmt.Sprintf("  %v, in the %s: %s\n      %s\n", kind, t.Unit, example.Summary, example.Rerun)
 			if len(found) > 1 && example.Seed != 0 {
-				text += fmt.Sprintf("      That command can repeat each of these seeds: %s\n", listSeeds(found))
+				text += fmt.Sprintf("      To repeat another run of this kind, put its seed into that command: %s\n", listSeeds(found))
 			}
 		}
 	}

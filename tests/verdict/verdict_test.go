@@ -63,7 +63,7 @@ func slowSeeds(last uint64) Tally {
 }
 
 func TestEachFailingSeedOfOneKindIsNamed(t *testing.T) {
-	assert.Regexp(t, `rerun -seed 2\n.*these seeds: 1, 2, 3\n`, Text(slowSeeds(3)))
+	assert.Regexp(t, `rerun -seed 2\n.*into that command: 1, 2, 3\n`, Text(slowSeeds(3)))
 }
 
 func TestHundredsOfFailingSeedsDoNotFillTheScreen(t *testing.T) {
