@@ -1,6 +1,6 @@
 // Package apptest runs command lines of dbdb inside a test, usually on a simulated machine in virtual time. It serves the
-// tests of what an operator does with flags and files, and of what dbdb prints. A test that needs faults of the network
-// between the nodes uses package dbdbtest instead.
+// tests of what an operator does with flags and files, and of what dbdb prints. A test that needs partitions, a faulty
+// disk or a setting without a flag uses package dbdbtest instead.
 package apptest
 
 import (

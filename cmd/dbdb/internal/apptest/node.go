@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -72,6 +73,27 @@ func (n *Node) Addr() string { return HostPort("localhost", n.HTTPPort) }
 
 // RaftAddr is the address of the node's Raft port.
 func (n *Node) RaftAddr() string { return HostPort("localhost", n.RaftPort) }
+
+// ListensAt reports whether addr is the node's HTTP port or its Raft port.
+func (n *Node) ListensAt(addr string) bool {
+	return Resolve(addr) == Resolve(n.Addr()) || Resolve(addr) == Resolve(n.RaftAddr())
+}
+
+// WrapConnections passes each connection that n opens to the other nodes through wrap, which may inject a fault. Call
+// it before Start.
+func (n *Node) WrapConnections(wrap func(net.Conn) net.Conn, others ...*Node) {
+	own := *n.Machine
+	dial := own.Dial
+	own.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+		conn, err := dial(ctx, addr)
+		isAffected := slices.ContainsFunc(others, func(other *Node) bool { return other.ListensAt(addr) })
+		if err != nil || !isAffected {
+			return conn, err
+		}
+		return wrap(conn), nil
+	}
+	n.Machine = &own
+}
 
 // MovedFlag confirms that a node has moved away from the present address of n.
 func (n *Node) MovedFlag() string { return "--moved-from=" + n.RaftAddr() }
