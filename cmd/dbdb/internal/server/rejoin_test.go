@@ -1,8 +1,10 @@
 package server_test
 
 import (
+	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -13,6 +15,7 @@ import (
 	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // This file tests when a removed member may return to its cluster.
@@ -154,6 +157,43 @@ func TestMemberThatIsRemovedWhileItRunsStaysOut(t *testing.T) {
 		time.Sleep(time.Minute)
 		assert.Len(t, node1.Status().Members, 2)
 		assert.NotContains(t, node3.Log.String(), "requesting to")
+	})
+}
+
+// rationedConn drops its writes once they have used up a number of bytes, which several connections may share.
+type rationedConn struct {
+	net.Conn
+	bytesLeft *atomic.Int64
+}
+
+func (c rationedConn) Write(p []byte) (int, error) {
+	if c.bytesLeft.Add(-int64(len(p))) < 0 {
+		return len(p), nil
+	}
+	return c.Conn.Write(p)
+}
+
+// node2 gets only the first part of the log, so it never learns that its addition was committed.
+func TestNewcomerThatIsRemovedWhileItCatchesUpStaysOut(t *testing.T) {
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		const values, valueBytes = 8, 512 << 10
+		node1, node2 := m.NewNode("node1"), m.NewNode("node2")
+		var bytesLeft atomic.Int64
+		bytesLeft.Store(values * valueBytes / 2)
+		node1.WrapConnections(func(conn net.Conn) net.Conn { return rationedConn{conn, &bytesLeft} }, node2)
+		node1.Start("--bootstrap").AwaitReady()
+		for range values {
+			status, body := node1.Call("PUT", "/v1/kv/large", strings.Repeat("x", valueBytes))
+			require.Equal(t, http.StatusNoContent, status, body)
+		}
+		node2.Start("--join", node1.Addr())
+		testkit.Eventually(t, "node2 has entries", func() bool { return bytesLeft.Load() < 0 && node2.Status().LastIndex > 0 })
+
+		node1.OutputOf("members", "remove", "node2")
+		time.Sleep(10 * time.Second)
+
+		assert.NotZero(t, node2.Status().RemovedAt)
+		assert.Len(t, node1.Status().Members, 1)
 	})
 }
 
