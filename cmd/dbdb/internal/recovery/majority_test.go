@@ -15,7 +15,7 @@ import (
 )
 
 // This file tests what nodes and clients do if a majority that was given up as lost starts again with its data, and
-// serves. That takes --overrule, or a release that does not halt. halt_test.go has the usual case.
+// serves. That takes --overrule, or a release that does not halt. ../server/halt_test.go has the usual case.
 
 // clientSettles is enough time for a client to poll its endpoints several times.
 const clientSettles = time.Minute

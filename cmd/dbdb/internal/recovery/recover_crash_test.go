@@ -18,10 +18,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Recovery makes one survivor the only voter of a new cluster, after the old cluster has lost its majority.
-// Clients use log indexes as fencing tokens, so the new cluster must not reuse any. It jumps to clockindex.Now, the
-// Unix time in microseconds. --advance-index makes the same jump when a node creates an empty cluster.
+// This file tests single steps of a recovery, and interrupts one. The tests in recover_test.go run the whole command.
 
+// Clients use log indexes as fencing tokens, so the new cluster must not reuse any. It usually jumps to clockindex.Now,
+// the Unix time in microseconds.
 func TestNextIndexWithClockBehind(t *testing.T) {
 	r := recovery{Config: Config{Out: io.Discard}}
 	last := 2 * clockindex.Now() // An earlier recovery took its index from a clock that was far ahead.

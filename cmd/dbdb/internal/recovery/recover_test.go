@@ -35,7 +35,7 @@ import (
 func TestSurvivorContinuesAloneWithItsData(t *testing.T) {
 	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
 		node1, node2 := m.StoppedPair()
-		code, stdout, stderr := m.RunOnce(nil, "recover", "--data-dir", node1.Dir, "--node-id", "node1", "--yes")
+		code, stdout, stderr := node1.RunRecover("--node-id", "node1", "--yes")
 		require.Zero(t, code, stderr)
 		assert.Empty(t, stderr)
 		assert.Regexp(t, `\nDone: node1 is the only member of the new cluster [0-9a-f]{4}…\.
@@ -106,7 +106,7 @@ func TestRecoverRefusesWhileMajorityIsThere(t *testing.T) {
 		before := node1.Identity()
 
 		refusal := func() string {
-			code, stdout, stderr := m.RunOnce(nil, "recover", "--data-dir", node1.Dir, "--yes")
+			code, stdout, stderr := node1.RunRecover("--yes")
 			assert.Equal(t, app.ExitData, code)
 			assert.Empty(t, stdout)
 			assert.Equal(t, before, node1.Identity())
@@ -171,7 +171,7 @@ func TestRecoverRefusesWhilePeerStateIsUnknown(t *testing.T) {
 			"the node has a fault": answering(500, `{"code":"internal","detail":"the node has a fault"}`),
 		} {
 			stub := m.Serve(node2.Addr(), answer)
-			code, stdout, stderr := m.RunOnce(nil, "recover", "--data-dir", node1.Dir, "--yes")
+			code, stdout, stderr := node1.RunRecover("--yes")
 			assert.NoError(t, stub.Close())
 			assert.Equal(t, app.ExitData, code)
 			assert.Empty(t, stdout)
@@ -201,7 +201,7 @@ func TestRecoverDryRunChangesNoFile(t *testing.T) {
 		downgradeToFormat1(t, node1.Dir)
 		before := apptest.ReadAllFiles(t, node1.Dir)
 
-		code, stdout, stderr := m.RunOnce(nil, "recover", "--data-dir", node1.Dir)
+		code, stdout, stderr := node1.RunRecover()
 
 		assert.Equal(t, app.ExitUsage, code)
 		assert.Regexp(t, `^node1 \(voter\) becomes the only voter of a new cluster, with the data in `+regexp.QuoteMeta(node1.Dir)+`\.
@@ -256,7 +256,7 @@ func TestRecoveryStartsFromTermOfLastEntry(t *testing.T) {
 		node1, _ := m.StoppedPair()
 		node1.WithData(func(dir *wal.Dir) error { return dir.Log().Save(raft.Save{Seq: 1, Term: raft.MaxTerm}) })
 
-		code, _, stderr := m.RunOnce(nil, "recover", "--data-dir", node1.Dir, "--yes")
+		code, _, stderr := node1.RunRecover("--yes")
 		require.Zero(t, code, stderr)
 		node1.Start().AwaitReady()
 		apptest.CheckServing(t, node1)
@@ -287,7 +287,7 @@ func TestDamagedSnapshotPreventsRecoveryAndStart(t *testing.T) {
 		// With the snapshot repaired, the recovery succeeds.
 		require.NoError(t, os.WriteFile(file, whole, 0o600))
 		assert.Equal(t, before, node1.Identity())
-		code, _, stderr := m.RunOnce(nil, "recover", "--data-dir", node1.Dir, "--yes")
+		code, _, stderr := node1.RunRecover("--yes")
 		require.Zero(t, code, stderr)
 		node1.Start().AwaitReady()
 	})
@@ -370,7 +370,7 @@ func TestRecoverCallsADirectoryThatHasLostSomeFilesCorrupt(t *testing.T) {
 		for _, alsoLost := range []string{"identity.json", "wal"} {
 			require.NoError(t, os.RemoveAll(filepath.Join(node1.Dir, alsoLost)))
 
-			code, _, stderr := m.RunOnce(nil, "recover", "--data-dir", node1.Dir)
+			code, _, stderr := node1.RunRecover()
 
 			assert.Equal(t, app.ExitData, code)
 			assert.Contains(t, stderr, node1.Dir+" cannot be recovered: it is corrupt")
@@ -418,7 +418,7 @@ func TestFencingTokensRiseAcrossRecoveries(t *testing.T) {
 		for range 2 {
 			node3.Dir = t.TempDir()
 			require.NoError(t, os.CopyFS(node3.Dir, stale))
-			code, _, stderr := m.RunOnce(nil, "recover", "--data-dir", node3.Dir, "--yes")
+			code, _, stderr := node3.RunRecover("--yes")
 			require.Zero(t, code, stderr)
 			next := fencingToken(node3.Start().AwaitReady())
 			assert.Greater(t, next, last)
@@ -454,7 +454,7 @@ func TestRecoverLeavesSingleNodeClusterUnchanged(t *testing.T) {
 		n.ShutDown()
 		before := n.Identity()
 
-		code, stdout, _ := m.RunOnce(nil, "recover", "--data-dir", n.Dir, "--yes")
+		code, stdout, _ := n.RunRecover("--yes")
 		assert.Zero(t, code)
 		assert.Regexp(t, `Nothing to do.* node1 .*only member`, stdout)
 		assert.Equal(t, before, n.Identity())

@@ -1,4 +1,5 @@
-// Package replay rebuilds the store of a node that does not run Raft, from what the node has on disk.
+// Package replay rebuilds the store of a node that does not run Raft, from what the node has on disk. It also finds the
+// configuration and the last entry there.
 //
 // A running node applies only committed entries, but the disk does not say which entries those are. So a replay
 // applies the whole log, and its last writes may never have been acknowledged.

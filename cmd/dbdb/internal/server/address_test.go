@@ -118,7 +118,7 @@ func TestLeaderFindsMajorityThatMoved(t *testing.T) {
 			members := node1.Status().Members
 			return members[1].HTTPAddr == node2.Addr() &&
 				members[2].HTTPAddr == node3.Addr() &&
-				members[2].RaftAddr == apptest.HostPort("localhost", node3.RaftPort)
+				members[2].RaftAddr == node3.RaftAddr()
 		})
 	})
 }
@@ -200,7 +200,7 @@ func TestStaleAddressUpdateIsCorrected(t *testing.T) {
 
 		stale := cluster.JoinRequest{
 			ID: id.Node, Instance: id.Instance, Moved: true,
-			RaftAddr: apptest.HostPort("localhost", n.RaftPort), HTTPAddr: m.FreeAddr(),
+			RaftAddr: n.RaftAddr(), HTTPAddr: m.FreeAddr(),
 		}
 		sender := rpc.Identity{Cluster: id.Cluster, Self: id.NodeID()}
 		_, err := rpc.Options{Dial: m.Dial}.Ask(t.Context(), sender, stale.RaftAddr, stale.Message())

@@ -28,8 +28,7 @@ func TestConnectionsLeaveFileDescriptorsToTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := apptest.VirtualMachine(t)
 		n := m.NewNode("node1").Start("--bootstrap").AwaitReady()
-		raftAddr := apptest.HostPort("localhost", n.RaftPort)
-		for addr, maxConns := range map[string]int{n.Addr(): maxHTTPConns, raftAddr: maxRaftConns} {
+		for addr, maxConns := range map[string]int{n.Addr(): maxHTTPConns, n.RaftAddr(): maxRaftConns} {
 			first := m.Connect(addr)
 			for range maxConns {
 				m.Connect(addr)

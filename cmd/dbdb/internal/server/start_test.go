@@ -404,7 +404,7 @@ func TestRestartedNodeShowsNoFiguresUntilItHasAppliedItsLog(t *testing.T) {
 		node1.ShutDown()
 
 		node1.Start().AwaitLog("starts a pre-vote")
-		_, status, _ := m.RunOnce(nil, "status", "--http", node1.Addr())
+		status := m.StatusAt(node1)
 		require.Contains(t, status, "Storage: unknown until node1 has applied its log.")
 		require.NotContains(t, status, "Cluster version")
 		_, metrics := node1.Call("GET", "/metrics", "")

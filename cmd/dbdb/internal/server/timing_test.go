@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"io"
 	"log/slog"
 	"net"
 	"slices"
@@ -20,6 +21,11 @@ import (
 
 // These tests check, in virtual time, when a node warns of a missing leader, asks to rejoin, and gives up a
 // leadership transfer.
+
+// unstarted returns a server that neither listens nor has a data directory.
+func unstarted(cfg Config) *server {
+	return &server{cfg: cfg, log: slog.New(slog.DiscardHandler), backend: newBackend(cfg)}
+}
 
 // stubBackend reports a fixed state, which a real node would soon leave. It reaches only node3, which is its
 // leader until leaderUntil. Its leadership transfers never succeed.
@@ -155,6 +161,26 @@ func TestRestartedNodeTurnsToJoinAfterContactTimeout(t *testing.T) {
 
 		assert.Equal(t, tc.wantDial, hasDialed, name)
 	}
+}
+
+func TestStopDuringRejoinIsNotAnError(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		cfg := Config{Join: []string{"node1:1"}}
+		cfg.Dial = func(context.Context, string) (net.Conn, error) {
+			stop() // The shutdown begins while the node connects to rejoin.
+			return nil, io.EOF
+		}
+		s := unstarted(cfg.withDefaults())
+		s.restarted = true
+		removed := &stubBackend{info: threeVoters()}
+		removed.info.RemovedAt = 17 // Any index but 0 means that the node was removed.
+
+		err := s.watchRemoval(ctx, removed)
+
+		assert.NoError(t, err)
+	})
 }
 
 func TestTransferLeadershipTimesOut(t *testing.T) {
