@@ -29,7 +29,7 @@ type Request struct {
 	history.Op // the times of the call and the return, and the outcome
 
 	Write      *spec.Operation // nil for a read
-	IsRejected bool            // The write got status 412.
+	IsRejected bool            // The store has rejected the write, as for a false condition.
 	Found      Values          // what the read has found
 }
 

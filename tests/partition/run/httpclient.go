@@ -31,7 +31,11 @@ type HTTPClient struct {
 	Name      string // the client's name in the evidence of a violation
 	Node      int    // the node that gets the requests
 	Addr      string // an address that overrides Node, or ""
-	http      *http.Client
+	// JudgesRejections leaves it to the workload whether a write was rightly rejected. A rejection is then a definite
+	// result, like a false condition, and no unexpected status.
+	JudgesRejections bool
+
+	http *http.Client
 }
 
 // noGuarantee is the Guarantee of a client that accepts any status.
@@ -85,6 +89,9 @@ func (c *HTTPClient) SendWith(header http.Header, method, path, body string) Res
 	resp.Return = c.Now()
 	mayHaveWritten := connected.Load() && method != http.MethodGet
 	resp.Outcome = outcomeOf(resp.Status, mayHaveWritten)
+	if c.JudgesRejections && c.IsRejection(resp) {
+		resp.Outcome = history.Succeeded
+	}
 	if resp.Outcome == history.Succeeded {
 		return resp
 	}

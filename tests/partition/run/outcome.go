@@ -41,6 +41,11 @@ func (c *HTTPClient) checkFailure(resp Response) {
 	c.Violate(verdict.WrongResult, c.Guarantee, summary, resp.Op)
 }
 
+// IsRejection reports whether a response has a 4xx status that neither load nor the run's configuration explains.
+func (c *HTTPClient) IsRejection(resp Response) bool {
+	return resp.Status/100 == 4 && !c.isAllowedError(resp)
+}
+
 // isAllowedError reports whether faults, load or the run's configuration can explain an error for a valid request.
 func (c *HTTPClient) isAllowedError(resp Response) bool {
 	if resp.Status == noResponse || resp.Status == http.StatusGatewayTimeout {

@@ -31,7 +31,7 @@ func Draw(key string) Operation {
 }
 
 // Apply is the sequential model: it performs an operation on a store that has one client and no faults. It returns
-// false if the store must reject the operation with status 412, and change nothing.
+// false if the store must reject the operation with a 4xx status, and change nothing.
 func Apply(store map[string]string, o Operation) (isAccepted bool) {
 	_, exists := store[o.Key]
 	if o.If != nil && exists {

@@ -38,7 +38,9 @@ const (
 func sendOperations(env *run.Env) {
 	var writers []*run.HTTPClient
 	for k := range writesPerTurn {
-		writers = append(writers, env.NewHTTPClient(history.Operations, fmt.Sprint("writer ", k+1), firstNode, time.Second))
+		c := env.NewHTTPClient(history.Operations, fmt.Sprint("writer ", k+1), firstNode, time.Second)
+		c.JudgesRejections = true // A new operation may reject a stored value, with a status of its own.
+		writers = append(writers, c)
 	}
 	reader := env.NewHTTPClient(history.Operations, "reader", firstNode, time.Second)
 	var rounds []model.Round
@@ -123,9 +125,9 @@ func sendOperation(c *run.HTTPClient, o spec.Operation, position string) model.R
 		resp = sendWithRetries(c, header, string(body))
 	}
 
-	isRejected := resp.Status == http.StatusPreconditionFailed
+	isRejected := c.IsRejection(resp)
 	if isRejected {
-		resp.Text += " → rejected with 412"
+		resp.Text += fmt.Sprintf(" → rejected with %d %s", resp.Status, resp.Code())
 	}
 	return model.Request{Op: resp.Op, Write: &o, IsRejected: isRejected}
 }
