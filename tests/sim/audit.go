@@ -98,7 +98,7 @@ func (a *auditor) endStep(n *node) {
 			Event:   c.event,
 			Text:    c.truth,
 			Fault:   fmt.Sprintf(format, c.server.id, c.truth, c.rule.Rule),
-			Places:  []string{string(c.rule.Rule)},
+			Places:  []string{placeOfClaim(c.rule.Rule)},
 			claimed: TransitionText(c.rule),
 		})
 	}

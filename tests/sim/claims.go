@@ -19,6 +19,9 @@ func unless(holds bool, format string, args ...any) string {
 	return fmt.Sprintf(format, args...)
 }
 
+// Each of the next four methods states a claim, such as "the log has this entry". It returns what the
+// server holds instead, unless the claim is true.
+
 func (m *memory) unlessHas(i raft.Index, term raft.Term) string {
 	return unless(m.mayHave(i, term), "%s", m.describeIndex(i))
 }
@@ -37,10 +40,22 @@ func (m *memory) unlessVotedFor(candidate raft.NodeID) string {
 
 // truthOfRule tests the phrase of a rule in rulePhrases, for server n in the state m. The rules that
 // are missing here only tell of an input or of a reply.
+//
+// The event's field Term is the server's own term. Its field Of is the term that the rule is about,
+// which is usually that of the entry at Index, or of the request.
 func truthOfRule(n *node, e raft.Event, m *memory) string {
 	return cmp.Or(truthOfRole(e, m), truthOfLog(e, m), truthOfMembers(e, m), truthOfFollower(n, e, m))
 }
 
+// placeOfClaim returns the key of the code that is responsible if the claim of a rule is false (see Places).
+func placeOfClaim(rule raft.Rule) string {
+	if rule == raft.RuleVoteRefused || rule == raft.RulePreVoteRefused {
+		return PlaceOfLogComparison // Of a refusal, truthOfRefusal tests only the comparison of the logs.
+	}
+	return string(rule)
+}
+
+// truthOfRole tests the rules that change a server's term, role or vote, or that depend on them.
 func truthOfRole(e raft.Event, m *memory) string {
 	switch e.Rule {
 	case raft.RuleHigherTerm:
@@ -62,10 +77,7 @@ func truthOfRole(e raft.Event, m *memory) string {
 	case raft.RuleVoteGranted:
 		return m.unlessVotedFor(e.Peer)
 	case raft.RuleVoteRefused, raft.RulePreVoteRefused:
-		own := e.Refusal
-		isNewer := cmp.Or(cmp.Compare(own.LastTerm, e.Of), cmp.Compare(own.LastIndex, e.Index)) > 0
-		const format = "does not vote for %s's log to %s, while its own log ends at %s"
-		return unless(own.LastIndex == 0 || isNewer, format, e.Peer, indexAtTerm(e.Index, e.Of), m.lastEntry())
+		return truthOfRefusal(e, m)
 	case raft.RuleVoteStaleTerm, raft.RuleAppendStale, raft.RuleSnapshotStale:
 		return unless(e.Of < m.Term, "refuses %s's request of term %d, while it is in term %d", e.Peer, e.Of, m.Term)
 	case raft.RuleTransfer:
@@ -76,6 +88,17 @@ func truthOfRole(e raft.Event, m *memory) string {
 	return ""
 }
 
+// truthOfRefusal tests the claim that a candidate's log is behind that of the voter.
+func truthOfRefusal(e raft.Event, m *memory) string {
+	own := e.Refusal
+	hasOtherReason := own.LastIndex == 0
+	isBehind := e.Of < own.LastTerm || (e.Of == own.LastTerm && e.Index < own.LastIndex)
+	const format = "%s vote for %s, whose log ends at %s, while its own log ends at %s"
+	verb := choose(e.Rule == raft.RulePreVoteRefused, "would not", "does not")
+	return unless(hasOtherReason || isBehind, format, verb, e.Peer, indexAtTerm(e.Index, e.Of), m.lastEntry())
+}
+
+// truthOfLog tests the rules about a server's entries, commitIndex and snapshot.
 func truthOfLog(e raft.Event, m *memory) string {
 	term, isKnown := m.termAt(e.Index)
 	hasEntry := isKnown && term == e.Of
@@ -102,6 +125,7 @@ func truthOfLog(e raft.Event, m *memory) string {
 	return ""
 }
 
+// truthOfMembers tests the rules about the configuration that a server uses.
 func truthOfMembers(e raft.Event, m *memory) string {
 	_, isMember := m.Configuration.Member(e.Peer)
 	switch e.Rule {

@@ -66,7 +66,8 @@ func (l *eventLog) corrected() []string {
 		if c.Fault != "" && !isMarked {
 			isMarked = true
 			line = strings.TrimSuffix(line, "\n") + faultNote
-			if citation := Cite(c.Places[0]); citation != "" {
+			// The line of a rule already cites that rule's code.
+			if citation := Cite(c.Places[0]); !strings.Contains(line, citation) {
 				line += " in " + citation
 			}
 			line += "\n"
