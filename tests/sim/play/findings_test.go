@@ -4,6 +4,10 @@ import (
 	"cmp"
 	"testing"
 
+	"dbdb/raft"
+	"dbdb/tests/sim"
+
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -18,4 +22,26 @@ func TestCorrectStepsAreNotBlamed(t *testing.T) {
 		}
 		require.Empty(t, script.investigate().String(), "seed %d", seed)
 	}
+}
+
+// A correct solution of the exercise matched may commit at once, before the core has reported the match.
+func TestCommitBeforeTheReportOfItsMatchIsNotBlamed(t *testing.T) {
+	var w Witness
+	var commits []Event
+	p := new(Player)
+	p.Watch = func(e sim.StageEvent) {
+		if e.Event.Rule == raft.RuleMatch {
+			return
+		}
+		observed := w.Observe(p.Stage, e)
+		if e.Event.Rule == raft.RuleCommit {
+			commits = append(commits, observed)
+		}
+	}
+
+	p.play(Script{"cluster 3", "timeout n1", "settle"})
+
+	require.Nil(t, p.end(WithoutRecovery))
+	require.Len(t, commits, 1)
+	assert.False(t, commits[0].Account.IsFault, commits[0].Account.Text)
 }
