@@ -45,3 +45,21 @@ func TestCommitBeforeTheReportOfItsMatchIsNotBlamed(t *testing.T) {
 	require.Len(t, commits, 1)
 	assert.False(t, commits[0].Account.IsFault, commits[0].Account.Text)
 }
+
+// A correct solution of the exercise store may delete the entry at prevLogIndex, if that entry has another term.
+func TestTruncationAtPrevLogIndexIsBlamedOnlyIfTheTermsMatch(t *testing.T) {
+	follower := serversAfter(t, "cluster 3 n1=(1,2)")[0]
+	deletesEntry2 := sim.StageEvent{
+		At:    sim.ServerRef{Number: 1},
+		Event: raft.Event{Rule: raft.RuleTruncate, State: raft.Follower, Index: 2, Of: 2},
+	}
+	isBlamed := func(prevLogTerm raft.Term) bool {
+		request := sim.StageEvent{Term: 3, Body: raft.AppendEntriesArgs{Term: 3, PrevLogIndex: 2, PrevLogTerm: prevLogTerm}}
+		w := Witness{arrivals: map[int]arrival{1: {message: request, before: follower}}}
+		d := w.decision(deletesEntry2)
+		return d != nil && d.IsFault
+	}
+
+	assert.False(t, isBlamed(3))
+	assert.True(t, isBlamed(2))
+}
