@@ -78,6 +78,17 @@ func TestProjectIncrThatRangesOverAMapMakesReplicasDiffer(t *testing.T) {
 	assert.Contains(t, output, "Does it range over a map")
 }
 
+// A 503 means that a write had no effect, so no read contradicts it.
+func TestProjectIncrThatIsNeverServedMakesNoProgress(t *testing.T) {
+	inRoot(t)
+	refuse := mutant.Edit{
+		File: "httpapi/apply.go", Func: "Server.change", Find: `s.logRequest("write")`,
+		Replace: `if operations[0].Op == kvstore.Incr { return 0, api.NotDone.Because("incr is unavailable") }`,
+	}
+	output := requireOutcome(t, append(finishedIncr(t), refuse), true, checkGuarantee(mutant.Mutant{Guarantee: "progress"})...)
+	assert.Regexp(t, `"op":"incr".* gets a result`, output)
+}
+
 // No shipped operation rejects a command whose conditions hold, so only this edit reaches those checks.
 func TestProjectIncrThatRejectsTooLate(t *testing.T) {
 	inRoot(t)

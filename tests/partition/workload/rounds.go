@@ -16,6 +16,7 @@ import (
 	"strings"
 	"time"
 
+	"dbdb/kvstore/api"
 	"dbdb/tests/partition/history"
 	"dbdb/tests/partition/model"
 	"dbdb/tests/partition/run"
@@ -68,6 +69,22 @@ func sendOperations(env *run.Env) {
 		env.Checked(history.Operations, len(round))
 		env.Recorded.AddRound(round)
 	}
+	awaitResult(env)
+}
+
+// awaitResult requires the healthy cluster to decide one more operation. Faults excuse any 503 or timeout, so an operation
+// that never gets another response would otherwise pass. No round has this key, so its retries need no model.
+func awaitResult(env *run.Env) {
+	c := env.NewHTTPClient(history.Operations, "final writer", firstNode, run.NodeTimeout)
+	c.JudgesRejections = true
+	body, err := json.Marshal(spec.Draw(allRoundsPrefix + "last/x"))
+	testkit.Must(err)
+	env.Await(fmt.Sprintf("%s gets a result", body), func() bool {
+		c.NextNode()
+		resp := c.Send(http.MethodPost, "/apply", string(body))
+		isFinalRefusal := resp.Code() == api.QuotaExceeded.Code || resp.Code() == api.OtherVersion.Code
+		return resp.Outcome == history.Succeeded || c.IsRejection(resp) || isFinalRefusal
+	})
 }
 
 // runRound sends a few operations on a fresh key. It returns those that may have had an effect, and the reads.
