@@ -34,7 +34,7 @@ func newCampaign(firstSeed uint64, seeds int) *campaign {
 		seeds: seeds,
 		next:  firstSeed,
 		end:   firstSeed + uint64(seeds),
-		tally: verdict.Tally{Unit: "seeds of the core"},
+		tally: verdict.Tally{Unit: "simulations of Raft alone"},
 		total: Result{marks: newMarks()},
 	}
 }
@@ -117,7 +117,7 @@ func (c *campaign) summary() string {
 	reachedMarks := len(total.marks) - len(total.marks.missing())
 	virtual := time.Duration(total.Virtual) * time.Microsecond
 	speed := virtual.Seconds() / time.Since(c.began).Seconds()
-	return fmt.Sprintf("%d of %d seeds, %d of %d marks, %.2f virtual hours, %.0f virtual seconds per second, "+
+	return fmt.Sprintf("%d of %d seeds, %d of %d kinds of event reached, %.2f virtual hours, %.0f virtual seconds per second, "+
 		"%d events, %d writes, %d reads, %d failed",
 		c.tally.Runs, c.seeds, reachedMarks, len(total.marks), virtual.Hours(), speed,
 		total.Events, total.Writes, total.Reads, len(c.failed))

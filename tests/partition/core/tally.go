@@ -32,7 +32,6 @@ func (s stage) run() (verdict.Tally, error) {
 	if err == nil {
 		tally = submitted[0] // A stage submits one tally.
 	}
-	tally.Unit = cmp.Or(s.unit, tally.Unit)
 	hasFailed := commandErr != nil
 	_, crash, _ := verdict.CutCrash(output)
 	if hasFailed && crash != "" {
