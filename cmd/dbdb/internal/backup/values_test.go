@@ -4,6 +4,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/iotest"
 
 	"dbdb/kvstore"
 
@@ -53,4 +54,21 @@ func TestBlankLinesAreCountedButNotKept(t *testing.T) {
 
 	assert.Equal(t, blankLines+1, r.line)
 	assert.Less(t, r.pending.Cap(), blankLines/4, "the reader must not hold the blanks in memory")
+}
+
+func TestLineOfASyntaxErrorDoesNotDependOnWhereAReadEnds(t *testing.T) {
+	const record = `{"key":"x","value":"1"}`
+	blanks := strings.Repeat("\n", 100)
+	for input, want := range map[string]string{
+		"[" + record + "," + blanks + "]":          "line 1 is not valid JSON: invalid character ','",
+		record + blanks + "," + blanks + record:    "line 101 is not valid JSON: invalid character ','",
+		"[" + record + "," + blanks + "x]":         "line 101 is not valid JSON: invalid character 'x'",
+		"[" + record + "," + blanks + record + "x": "line 101 is not valid JSON: invalid character 'x'",
+	} {
+		_, wholeErr := ReadAll(strings.NewReader(input))
+		_, bytewiseErr := ReadAll(iotest.OneByteReader(strings.NewReader(input)))
+
+		assert.ErrorContains(t, wholeErr, want)
+		assert.ErrorContains(t, bytewiseErr, want)
+	}
 }
