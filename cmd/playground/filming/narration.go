@@ -56,7 +56,7 @@ type Answer struct {
 	Reply string `json:"reply"` // the explanation that the user sees after choosing this answer
 }
 
-// drawingIndent marks a comment as a row of a drawing.
+// drawingIndent marks a comment as a row of a drawing. play.ParseScenes keeps this indentation, and trims any other.
 const drawingIndent = "  "
 
 // narrate parses the comments above one command. They come without their leading #.

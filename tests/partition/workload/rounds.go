@@ -4,7 +4,7 @@ package workload
 //
 // The workload runs in rounds, each on a fresh key. A round has a few turns. In each turn, a client reads the key, and
 // then two clients send an operation each, at about the same time. After the faults, every node is asked for the keys
-// of all rounds. Package model judges the rounds after the run.
+// of all rounds, and one more operation must get a result. Package model judges the rounds after the run.
 
 import (
 	"cmp"
@@ -35,7 +35,7 @@ const (
 	maxUnknownOutcomes = 5
 )
 
-// sendOperations runs rounds until the faults end, and then reads their keys at every node.
+// sendOperations runs rounds until the faults end, and then checks the healed cluster.
 func sendOperations(env *run.Env) {
 	var writers []*run.HTTPClient
 	for k := range writesPerTurn {
