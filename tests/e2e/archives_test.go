@@ -25,9 +25,10 @@ import (
 const (
 	archiveAtVersion6 = "format2-eae7478"
 
-	// These two archives also remember keyed writes, and have a backup.
+	// These archives also remember keyed writes, and have a backup.
 	archiveOf0_4  = "format4-a367d89"
 	archiveOf1_13 = "format4-dcef8f1a"
+	archiveOf1_14 = "format4-9a751a92"
 )
 
 func TestDataOfEarlierVersionsOpensWhole(t *testing.T) {
@@ -52,6 +53,7 @@ func TestKeyedWritesOfAnEarlierVersionAreReplayed(t *testing.T) {
 	for name, firstIndexes := range map[string]map[string]string{
 		archiveOf0_4:  {"keyed-before": "112", "keyed-after": "138"},
 		archiveOf1_13: {"keyed-before": "12", "keyed-after": "134"},
+		archiveOf1_14: {"keyed-before": "12", "keyed-after": "124"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -96,6 +98,7 @@ func TestBackupOfAnEarlierVersionImportsWhole(t *testing.T) {
 	}{
 		archiveOf0_4:  {prefix: "k", keys: 100, flags: []string{"--exact"}},
 		archiveOf1_13: {prefix: "", keys: 116, flags: []string{"--exact", "--copy"}},
+		archiveOf1_14: {prefix: "", keys: 114, flags: []string{"--exact", "--copy"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -123,8 +126,19 @@ func TestBackupOfAnEarlierVersionBecomesACluster(t *testing.T) {
 	assert.Equal(t, valueHashes(t, archivedContents(t, archiveOf1_13), ""), valueHashes(t, contents(t, s), ""))
 }
 
-// valueHashes returns the hash of each value under a prefix, from a list in the format of contents. Like the backups
-// in testdata, it leaves out the keys that have a TTL.
+func TestRestoreOfAnEarlierVersionKeepsIndexesAndTTLs(t *testing.T) {
+	t.Parallel()
+	s := newSingleNode(t)
+
+	shell(t, binary, "recover", "--from", "testdata/"+archiveOf1_14+".jsonl", "--node-id", s.name, "--data-dir", s.data(), "--yes")
+	s.start()
+	s.ready()
+
+	assert.JSONEq(t, archivedContents(t, archiveOf1_14), contents(t, s))
+}
+
+// valueHashes returns the hash of each value under a prefix, from a list in the format of contents. It leaves out the
+// keys that have a TTL, which only the backup of 1.14.0 has.
 func valueHashes(t *testing.T, list, prefix string) map[string]string {
 	var rows [][]any
 	require.NoError(t, json.Unmarshal([]byte(list), &rows))
