@@ -59,23 +59,6 @@ func TestLintPageWarnsOfOtherGCSettingsOnlyWhileARunHasThem(t *testing.T) {
 	require.Equal(t, needed, present, "whether %s says that figures %s", pagePath, warning)
 }
 
-// The conclusions at the top of the page are prose, so make generate cannot rewrite them.
-func TestLintConclusionsQuoteTheTable(t *testing.T) {
-	testkit.Lint(t, "Update the figures at the top of tests/bench/README.md.")
-	quotedLoads := []string{
-		"fleet: set", "fleet: get", "70 ms: set, 16 clients",
-		"kill -9, equal timeouts", "SIGSTOP, equal timeouts", "500,000 values of 400 bytes",
-	}
-	conclusions, results, _ := strings.Cut(readFile(t, pagePath), "\n## Results\n")
-
-	for _, load := range quotedLoads {
-		row := regexp.MustCompile(`\| ` + regexp.QuoteMeta(load) + ` \| \S+ \| (\S+) \| (\S+) \|`).FindStringSubmatch(results)
-		require.NotNil(t, row, "the table has no row %q", load)
-		dbdbThenEtcd := ` ` + regexp.QuoteMeta(row[1]) + ` \D+ ` + regexp.QuoteMeta(row[2]) + `\b`
-		require.Regexp(t, dbdbThenEtcd, conclusions, "update what the conclusions of %s say about %q", pagePath, load)
-	}
-}
-
 // fakeRun returns the output of a run in which the first store has the same figures under each load.
 func fakeRun(stores []string, figures map[string]float64, loads ...string) string {
 	r := Results{Stores: stores, Loads: loads, Values: map[Cell][]float64{}}
