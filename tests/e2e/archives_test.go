@@ -117,22 +117,16 @@ func TestBackupOfAnEarlierVersionImportsWhole(t *testing.T) {
 
 func TestBackupOfAnEarlierVersionBecomesACluster(t *testing.T) {
 	t.Parallel()
-	s := newSingleNode(t)
 
-	shell(t, binary, "recover", "--from", "testdata/"+archiveOf1_13+".jsonl", "--node-id", s.name, "--data-dir", s.data(), "--yes")
-	s.start()
-	s.ready()
+	s := startFromBackup(t, archiveOf1_13)
 
 	assert.Equal(t, valueHashes(t, archivedContents(t, archiveOf1_13), ""), valueHashes(t, contents(t, s), ""))
 }
 
 func TestRestoreOfAnEarlierVersionKeepsIndexesAndTTLs(t *testing.T) {
 	t.Parallel()
-	s := newSingleNode(t)
 
-	shell(t, binary, "recover", "--from", "testdata/"+archiveOf1_14+".jsonl", "--node-id", s.name, "--data-dir", s.data(), "--yes")
-	s.start()
-	s.ready()
+	s := startFromBackup(t, archiveOf1_14)
 
 	assert.JSONEq(t, archivedContents(t, archiveOf1_14), contents(t, s))
 }
@@ -157,6 +151,15 @@ func valueHashes(t *testing.T, list, prefix string) map[string]string {
 func startFromArchive(t *testing.T, name string) *server {
 	s := newSingleNode(t)
 	s.unpack(name)
+	s.start()
+	s.ready()
+	return s
+}
+
+// startFromBackup restores the backup of an archive, and starts it as a single-node cluster.
+func startFromBackup(t *testing.T, name string) *server {
+	s := newSingleNode(t)
+	shell(t, binary, "recover", "--from", "testdata/"+name+".jsonl", "--node-id", s.name, "--data-dir", s.data(), "--yes")
 	s.start()
 	s.ready()
 	return s
