@@ -12,9 +12,6 @@ import (
 
 // The test looks up the guide's breakpoint in the binary as a debugger would, so it needs no Delve.
 func TestGuidesSubstitutePathLeadsToTheSource(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs a binary with the flags of make build")
-	}
 	readSources()
 	guide := excerpt(t, "../../raft/README.md", "## Debug a running node\n", "\n## ")
 	rule := find(t, `config substitute-path (\S+ \S+)`, guide)
