@@ -1,11 +1,14 @@
 package e2e
 
 import (
+	"context"
 	"fmt"
 	"os"
+	"os/exec"
 	"strconv"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -27,4 +30,15 @@ func TestCtrlCStoresNoHalfValueWhicheverThreadReceivesIt(t *testing.T) {
 		require.EqualError(t, err, "signal: interrupt")
 		require.Equal(t, "dbdb: cannot read the value: interrupted\n", stderr)
 	}
+}
+
+// Before it exits, a command signals each of its own threads, if the user's quota allows that.
+func TestCommandEndsWithoutAQuotaOfQueuedSignals(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+
+	err := exec.CommandContext(ctx, "bash", "-c", `ulimit -i 0; exec "$0" version`, binary).Run()
+
+	require.NoError(t, err)
 }

@@ -1,6 +1,11 @@
 package cli
 
-import "context"
+import (
+	"context"
+	"os"
+	"os/signal"
+	"syscall"
+)
 
 // This file connects a command to the signals of its process, which package main handles.
 
@@ -21,7 +26,7 @@ const (
 // Signals is the signal handler of a process.
 type Signals interface {
 	SetRule(SIGINTRule)
-	// CatchUp returns once every signal that has reached the process is handled.
+	// CatchUp handles the signals that AwaitSignals finds, and returns when that is done.
 	CatchUp()
 }
 
@@ -46,4 +51,14 @@ func IsInterrupted(ctx context.Context) bool {
 		s.CatchUp()
 	}
 	return ctx.Err() != nil
+}
+
+// AwaitSignals returns once each SIGINT and SIGTERM that has reached the process is in the channels of signal.Notify.
+// Outside Linux, and with cgo, it can miss a signal that another thread is about to handle.
+func AwaitSignals() {
+	awaitHandlers()
+	// Stop waits until Go has sent all handled signals to their channels, but only if its own channel was in use.
+	unused := make(chan os.Signal, 1)
+	signal.Notify(unused, syscall.SIGTERM)
+	signal.Stop(unused)
 }

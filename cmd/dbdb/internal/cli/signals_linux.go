@@ -1,22 +1,26 @@
 package cli
 
 import (
+	"fmt"
+	"os"
 	"runtime"
+	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
 )
 
-// AwaitSignalHandlers returns once Go has received every SIGINT and SIGTERM that has reached the process.
+// awaitHandlers returns once Go's handler has run for every SIGINT and SIGTERM that has reached the process.
 //
-// Linux prefers the main thread for a signal, but any thread may take it, and may then lose the CPU before it has run
-// Go's handler. Meanwhile the signal is no longer pending, and Go does not know of it yet.
-//
-// Go cannot reach all threads of a program that uses cgo, so such a build may still miss that signal.
-func AwaitSignalHandlers() {
+// Linux prefers the main thread for a signal, but any thread may take the signal, and may then lose the CPU before it
+// has run the handler. Meanwhile the signal is no longer pending, and Go does not know of it yet.
+func awaitHandlers() {
 	takePendingSignals()
-	// Go makes this call inside a signal handler of each thread. Its handlers do not nest, so each thread first
-	// finishes the handler that it has begun.
+	if !canSignalAllThreads() {
+		return
+	}
+	// AllThreadsSyscall runs this harmless call in a signal handler on every other thread. Go's handlers do not nest,
+	// so each thread first finishes any handler that it has begun. With cgo, the call fails and waits for no thread.
 	_, _, _ = syscall.AllThreadsSyscall(syscall.SYS_GETPID, 0, 0, 0)
 }
 
@@ -30,4 +34,17 @@ func takePendingSignals() {
 	// These calls fail only for invalid arguments.
 	_ = unix.PthreadSigmask(unix.SIG_BLOCK, &both, &previous)
 	_ = unix.PthreadSigmask(unix.SIG_SETMASK, &previous, nil)
+}
+
+// canSignalAllThreads reports whether the user's quota of queued signals (ulimit -i) has room for one signal to each
+// thread. Without that room, AllThreadsSyscall would wait forever.
+func canSignalAllThreads() bool {
+	status, err := os.ReadFile("/proc/self/status")
+	if err != nil {
+		return false
+	}
+	_, fields, _ := strings.Cut(string(status), "\nThreads:")
+	var threads, queued, quota uint64
+	_, err = fmt.Sscanf(fields, "%d\nSigQ: %d/%d", &threads, &queued, &quota)
+	return err == nil && queued+threads < quota
 }

@@ -2,5 +2,5 @@
 
 package cli
 
-// AwaitSignalHandlers does nothing here, because only on Linux can Go wait for all its threads.
-func AwaitSignalHandlers() {}
+// awaitHandlers does nothing here, because only on Linux can Go wait for all its threads.
+func awaitHandlers() {}
