@@ -29,7 +29,8 @@ type request struct {
 	Foreground bool // the holder's process group gets Ctrl-C from the terminal
 }
 
-// Event is a message from the guard to the holder.
+// Event is a message from the guard to the holder. The first event is empty, and says that the guard is ready to start
+// the command.
 type Event struct {
 	Expiring   bool // TerminateAt has passed
 	Unkillable int  // PID of a descendant that the guard has no permission to kill
