@@ -4,7 +4,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"os/signal"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -87,9 +86,7 @@ func TestMakeRunNamesTheRemedyForUnusableData(t *testing.T) {
 }
 
 func TestLogOfMakeRunSurvivesCtrlBackslash(t *testing.T) {
-	if signal.Ignored(os.Interrupt) {
-		t.Skip("a background job ignores Ctrl-C")
-	}
+	needsCtrlC(t)
 	cmd := runScript(t, `ulimit -c 0; trap : INT; "$@"; read`) // This shell keeps the terminal open.
 	terminal, screen := startOnTerminal(t, cmd)
 	awaitFakeNodes(t, cmd, 3)
@@ -193,9 +190,7 @@ func startStuckNodes(t *testing.T) (cmd *exec.Cmd, terminal *os.File, screen *te
 }
 
 func TestSecondCtrlCKillsTheNodesOfMakeRun(t *testing.T) {
-	if signal.Ignored(os.Interrupt) {
-		t.Skip("a background job ignores Ctrl-C")
-	}
+	needsCtrlC(t)
 	_, terminal, screen := startStuckNodes(t)
 	pressCtrlC := func(until string) {
 		_, err := terminal.WriteString("\x03")

@@ -46,5 +46,6 @@ func canSignalAllThreads() bool {
 	_, fields, _ := strings.Cut(string(status), "\nThreads:")
 	var threads, queued, quota uint64
 	_, err = fmt.Sscanf(fields, "%d\nSigQ: %d/%d", &threads, &queued, &quota)
-	return err == nil && queued+threads < quota
+	const reserve = 1024 // The user's other processes may take from the quota meanwhile.
+	return err == nil && queued+threads+reserve < quota
 }
