@@ -253,7 +253,7 @@ func TestClientNeedsOnlyTheStandardLibrary(t *testing.T) {
 
 	require.NoError(t, err, "%s", out)
 	// The client shares only its helpers with the server.
-	assert.ElementsMatch(t, []string{"dbdb/httpapi/client", "dbdb/kvstore/usertext", "dbdb/rpc/secretfile"}, strings.Fields(string(out)))
+	assert.ElementsMatch(t, []string{"dbdb/httpapi/client", "dbdb/kvstore/clockindex", "dbdb/kvstore/usertext", "dbdb/rpc/secretfile"}, strings.Fields(string(out)))
 }
 
 func TestErrorForAnEndpointOmitsItsPassword(t *testing.T) {

@@ -111,7 +111,8 @@ func (p *position) isOld() bool { return age(p.requested) > positionLifetime }
 
 // isForeign reports whether a position is from a cluster that the client has left.
 func (c *Client) isForeign(p *position) bool {
-	return p.value != "" && clusterOfPosition(p.value) != c.identity.current()
+	cluster, _ := parsePosition(p.value)
+	return cluster != "" && cluster != c.identity.current()
 }
 
 // sentAttempts tracks the attempts of a write that may take effect. The position can be replaced only while there are

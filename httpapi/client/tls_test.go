@@ -21,7 +21,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// This file tests TLS handshakes with a node that is overloaded or frozen.
+// This file tests TLS handshakes with a node that is overloaded, is frozen, or has a bad certificate.
 
 // httpsFront is an HTTPS proxy to a node. A test decides how long each of its handshakes takes.
 type httpsFront struct {
@@ -146,4 +146,19 @@ type closingHook struct {
 func (c closingHook) Close() error {
 	c.onClose()
 	return c.Conn.Close()
+}
+
+func TestErrorGivesEachNodesOwnCause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		down1, down2 := deadNode(t), deadNode(t)
+		front := newHTTPSFront(t, func(context.Context) {})
+		front.trusting.ServerName = "elsewhere"
+		c := open(client.Config{FixedEndpoints: true, TLS: front.trusting, RetryTimeout: time.Second}, down1, front.endpoint, down2)
+
+		_, err := c.Get(t.Context(), "x")
+
+		assert.ErrorIs(t, err, client.ErrUnavailable)
+		refused := "no response from " + down1.addr + ", " + down2.addr + ": connection refused"
+		assert.ErrorContains(t, err, refused+"; no response from "+front.addr+": x509: certificate is ")
+	})
 }

@@ -33,9 +33,9 @@ func TestLintImportsGoDownTheLayers(t *testing.T) {
 }
 
 // A program that uses the Go client must not link the server.
-func TestLintClientImportsOnlyTwoSmallPackages(t *testing.T) {
+func TestLintClientImportsOnlySmallPackages(t *testing.T) {
 	lintRoot(t, "Remove that import.")
-	allowed := []string{"rpc/secretfile", "kvstore/usertext"}
+	allowed := []string{"rpc/secretfile", "kvstore/clockindex", "kvstore/usertext"}
 
 	assert.Subset(t, allowed, ownImports(t, "httpapi/client"))
 	for _, dir := range allowed {

@@ -10,16 +10,17 @@ import (
 // address. The cluster's nodes have the lowest numbers, and the other hosts begin at 10, above the largest cluster.
 
 const (
-	otherClusterHost  = 10 + iota // runs the cluster into which backups are restored
-	NewcomerHost                  // runs a node that tries to join the cluster
-	StrangerHost                  // runs another cluster, which takes over a node's address
-	successorHost                 // runs a new, empty cluster, to which a workload redirects a client
-	UnusedHost                    // runs nothing, and so serves as a wrong address
-	balancerHost                  // has BalancerAddr
-	gatewayHost                   // has GatewayAddr
-	fullNodeHost                  // has FullNodeAddr
-	strangerProxyHost             // has StrangerAddr
-	clientHost                    // runs all clients
+	otherClusterHost   = 10 + iota // runs the cluster into which backups are restored
+	NewcomerHost                   // runs a node that tries to join the cluster
+	StrangerHost                   // runs another cluster, which takes over a node's address
+	successorHost                  // runs a new, empty cluster, to which a workload redirects a client
+	UnusedHost                     // runs nothing, and so serves as a wrong address
+	balancerHost                   // has BalancerAddr
+	gatewayHost                    // has GatewayAddr
+	fullNodeHost                   // has FullNodeAddr
+	strangerProxyHost              // has StrangerAddr
+	successorProxyHost             // has SuccessorAddr
+	clientHost                     // runs all clients
 
 	lastHost = clientHost
 )
@@ -35,6 +36,8 @@ var (
 	FullNodeAddr = HostAddr(fullNodeHost)
 	// StrangerAddr is for a proxy in front of StrangerHost. The proxy sees what clients send to the wrong cluster.
 	StrangerAddr = HostAddr(strangerProxyHost)
+	// SuccessorAddr is for a proxy that makes the cluster on successorHost look like a restored cluster.
+	SuccessorAddr = HostAddr(successorProxyHost)
 )
 
 // HostAddr returns the address of a host's HTTP port.

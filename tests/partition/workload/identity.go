@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"dbdb/httpapi/client"
+	"dbdb/tests/partition/cluster"
 	"dbdb/tests/partition/history"
 	"dbdb/tests/partition/run"
 	"dbdb/tests/verdict"
@@ -44,7 +45,7 @@ func replaceCluster(env *run.Env) {
 	env.Think(100 * time.Millisecond)
 
 	// The holder's open connections go silent, and its new connections reach the rival's cluster.
-	link.SendTo(rival.Addr)
+	link.SendTo(cluster.SuccessorAddr)
 	link.DropWrites()
 	replaced := env.Event("nemesis", "another cluster replaces that of the lease with the token %d", lease.Token())
 

@@ -1,6 +1,7 @@
 package recovery_test
 
 import (
+	"iter"
 	"net/http"
 	"os"
 	"testing"
@@ -43,6 +44,15 @@ func settledX(t *testing.T, c *client.Client) (value string) {
 		value = e.Value
 	}
 	return value
+}
+
+// assertStaysUnavailable reads x until the client has settled, and expects each read to fail.
+func assertStaysUnavailable(t *testing.T, c *client.Client) {
+	t.Helper()
+	for begin := time.Now(); time.Since(begin) < clientSettles; time.Sleep(time.Second) {
+		_, err := c.Get(t.Context(), "x")
+		require.ErrorIs(t, err, client.ErrUnavailable)
+	}
 }
 
 // reviveBeside starts nodes of the old cluster so that they serve beside the running, recovered node.
@@ -102,8 +112,8 @@ func TestClientStaysWithARecoveredClusterThatHasMovedToNewHosts(t *testing.T) {
 	})
 }
 
-// The operator has given up the recovered cluster, but one of its nodes still runs.
-func TestRecoveredClusterWithoutAQuorumHoldsNoClient(t *testing.T) {
+// The operator has given up the recovered cluster, but one of its nodes still runs. Only a restart moves the client.
+func TestClientStaysWithARecoveredClusterWithoutAQuorum(t *testing.T) {
 	for name, isConfigured := range map[string]bool{"at an endpoint": true, "at a discovered address": false} {
 		t.Run(name, func(t *testing.T) {
 			apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
@@ -121,14 +131,13 @@ func TestRecoveredClusterWithoutAQuorumHoldsNoClient(t *testing.T) {
 					node3.ShutDown()
 				}
 
-				assert.Equal(t, "node1", settledX(t, c))
+				assertStaysUnavailable(t, c)
 			})
 		})
 	}
 }
 
-// The shared member does not say which cluster is the recovered one, so the old cluster must not hold a client.
-func TestClientLeavesTheOldClusterOnceMostEndpointsBelongToTheRecoveredOne(t *testing.T) {
+func TestClientAwaitsTheRecoveredClusterWhileOnlyTheOldOneServes(t *testing.T) {
 	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
 		node1, node2, node3 := m.ServingTrio()
 		apptest.ShutDownAll(node1, node2, node3)
@@ -138,11 +147,48 @@ func TestClientLeavesTheOldClusterOnceMostEndpointsBelongToTheRecoveredOne(t *te
 		require.Equal(t, "node3", settledX(t, c))
 		apptest.ShutDownAll(node3, node4)
 		apptest.Revive(node1, node2)
+		assertStaysUnavailable(t, c)
+
+		apptest.Revive(node3, node4)
+
+		assert.Equal(t, "node3", settledX(t, c))
+	})
+}
+
+// The shared member does not say which cluster is the recovered one, so the old cluster must not hold a client.
+func TestClientLeavesTheOldClusterOnceMostEndpointsBelongToTheRecoveredOne(t *testing.T) {
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		node1, node2, node3 := m.ServingTrio()
+		apptest.ShutDownAll(node1, node2, node3)
+		node3.RecoverAlone()
+		node4 := node3.GrowBy("node4")[0]
+		apptest.ShutDownAll(node3, node4)
+		apptest.Revive(node1, node2)
+		c := newClient(m, node1, node3, node4)
 		require.Equal(t, "node1", settledX(t, c))
 
 		apptest.Revive(node3, node4)
 
 		assert.Equal(t, "node3", settledX(t, c))
+	})
+}
+
+// A watch gets no positions, so only its markers tell the client how far the restored cluster's index has jumped.
+func TestWatchDoesNotReturnToAnOldMajorityWhoseIndexHasJumpedToo(t *testing.T) {
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		old := m.NewNode("old").Start("--bootstrap", "--advance-index").AwaitReady()
+		old.ShutDown()
+		restored := m.NewNode("restored").RestoreFrom(apptest.WholeBackup).Start().AwaitReady()
+		next, stop := iter.Pull2(newClient(m, old, restored).Watch(t.Context(), ""))
+		defer stop()
+		_, err, _ := next()
+		require.NoError(t, err)
+
+		restored.ShutDown()
+		apptest.Revive(old)
+		_, err, _ = next()
+
+		assert.ErrorIs(t, err, client.ErrUnavailable)
 	})
 }
 
@@ -156,14 +202,14 @@ func TestClientWithOneEndpointStaysWhileItsClusterServesElsewhere(t *testing.T) 
 
 		stranger := m.NewNode("stranger")
 		stranger.HTTPPort = node1.HTTPPort
-		apptest.CheckServing(t, stranger.Start("--bootstrap").AwaitReady())
+		apptest.CheckServing(t, stranger.Start("--bootstrap", "--advance-index").AwaitReady())
 
 		assert.Equal(t, "node1", settledX(t, c))
 	})
 }
 
-// The other cluster is ready, and has the higher index, as a recovered cluster would.
-func TestStrayedClientReturns(t *testing.T) {
+// The other cluster has the higher index, so the client cannot tell it from a restored cluster.
+func TestStrayedClientDoesNotReturn(t *testing.T) {
 	for other, name := range map[string]string{"from an accidental cluster": "node3", "from an unrelated cluster": "stranger"} {
 		t.Run(other, func(t *testing.T) {
 			apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
@@ -178,8 +224,8 @@ func TestStrayedClientReturns(t *testing.T) {
 
 				apptest.Revive(node1, node2)
 
-				assert.Equal(t, "node1", settledX(t, c))
-				stray.RequireX(name)
+				assert.Equal(t, name, settledX(t, c))
+				node1.RequireX("node1")
 			})
 		})
 	}

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"dbdb/cmd/dbdb/internal/clockindex"
 	"dbdb/cmd/dbdb/internal/replay"
 	"dbdb/kvstore"
+	"dbdb/kvstore/clockindex"
 	"dbdb/raft"
 	"dbdb/raft/wal"
 	"dbdb/tests/simdisk"
@@ -24,7 +24,7 @@ import (
 // the Unix time in microseconds.
 func TestNextIndexWithClockBehind(t *testing.T) {
 	r := recovery{Config: Config{Out: io.Discard}}
-	last := 2 * clockindex.Now() // An earlier recovery took its index from a clock that was far ahead.
+	last := 2 * raft.Index(clockindex.Now()) // An earlier recovery took its index from a clock that was far ahead.
 
 	next := r.nextIndex(last)
 
@@ -99,7 +99,7 @@ func notesOf(t *testing.T, disk *simdisk.Disk) wal.Notes {
 // The policy decides which unsynced writes survive the crash.
 func TestRecoverySurvivesACrashAtEveryDiskOperation(t *testing.T) {
 	t.Parallel()
-	begin := clockindex.Now()
+	begin := raft.Index(clockindex.Now())
 	for policy := simdisk.LoseUnsynced; policy <= simdisk.KillProcess; policy++ {
 		for step, finished := 1, false; !finished; step++ {
 			t.Logf("policy %d, step %d", policy, step)

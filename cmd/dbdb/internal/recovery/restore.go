@@ -11,7 +11,6 @@ import (
 	"os"
 
 	"dbdb/cmd/dbdb/internal/backup"
-	"dbdb/cmd/dbdb/internal/clockindex"
 	"dbdb/cmd/dbdb/internal/replay"
 	"dbdb/cmd/dbdb/internal/server"
 	"dbdb/kvstore"
@@ -110,7 +109,7 @@ func (r *restoration) checkLog(disk raft.Restored, loadSnapshot replay.SnapshotL
 	if err != nil {
 		return false, err
 	}
-	r.store.Apply(disk.Snapshot.Index, nil) // A snapshot includes its index; see clockindex.PrepareJump.
+	r.store.Apply(disk.Snapshot.Index, nil) // A snapshot includes its index; see server.PrepareJump.
 	_, _ = r.store.Snapshot().WriteTo(wanted)
 	if !bytes.Equal(stored.Sum(nil), wanted.Sum(nil)) {
 		return false, hasLog
@@ -160,7 +159,7 @@ func (r *restoration) install(dir *wal.Dir) error {
 	configuration := raft.Configuration{Members: []raft.Member{self}, Version: raft.MaxVersion()}
 	survivor := recovery{Config: r.Config}
 	index := survivor.nextIndex(raft.Index(r.marker.Index()))
-	jump, err := clockindex.PrepareJump(dir, r.store, configuration, index, firstTerm)
+	jump, err := server.PrepareJump(dir, r.store, configuration, index, firstTerm)
 	if err != nil {
 		return err
 	}

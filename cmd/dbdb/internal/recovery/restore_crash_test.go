@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"dbdb/cmd/dbdb/internal/backup"
-	"dbdb/cmd/dbdb/internal/clockindex"
 	"dbdb/cmd/dbdb/internal/replay"
 	"dbdb/cmd/dbdb/internal/server"
 	"dbdb/kvstore"
+	"dbdb/kvstore/clockindex"
 	"dbdb/raft"
 	"dbdb/raft/wal"
 	"dbdb/tests/simdisk"
@@ -60,7 +60,7 @@ func requireRestored(t *testing.T, disk *simdisk.Disk) {
 	require.NoError(t, r.read(disk, "node1"))
 	require.Equal(t, []raft.Member{r.self}, r.before.Members)
 	require.Equal(t, raft.Voter, r.self.Role)
-	require.Greater(t, r.state.Snapshot.Index, clockindex.Now()/2)
+	require.Greater(t, r.state.Snapshot.Index, raft.Index(clockindex.Now())/2)
 	x, _ := r.store.Entry("x")
 	require.Equal(t, savedKey, x)
 }

@@ -10,9 +10,9 @@ import (
 	"syscall"
 	"testing"
 
-	"dbdb/cmd/dbdb/internal/clockindex"
 	"dbdb/cmd/dbdb/internal/replay"
 	"dbdb/kvstore/api"
+	"dbdb/kvstore/clockindex"
 	"dbdb/raft"
 	"dbdb/raft/wal"
 	"dbdb/tests/simdisk"
@@ -219,7 +219,7 @@ func TestBootstrapTransitions(t *testing.T) {
 // With --advance-index, a new cluster's log begins at an index from the clock, wherever the power fails.
 func TestAdvanceIndexSurvivesACrashAtEveryDiskOperation(t *testing.T) {
 	t.Parallel()
-	begin := clockindex.Now()
+	begin := raft.Index(clockindex.Now())
 	start := func(disk *simdisk.Disk) (raft.Restored, error) {
 		dir, err := wal.Open(disk, "/data", wal.Options{Node: "node1", SegmentBytes: 4096})
 		if err != nil {

@@ -3,8 +3,8 @@ package server
 import (
 	"fmt"
 
-	"dbdb/cmd/dbdb/internal/clockindex"
 	"dbdb/kvstore/api"
+	"dbdb/kvstore/clockindex"
 	"dbdb/kvstore/cluster"
 	"dbdb/raft/wal"
 	"dbdb/rpc"

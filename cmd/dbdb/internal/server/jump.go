@@ -1,4 +1,4 @@
-package clockindex
+package server
 
 import (
 	"dbdb/kvstore"
