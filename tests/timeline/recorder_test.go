@@ -10,7 +10,8 @@ import (
 	"dbdb/raft"
 )
 
-// resolution is the precision of a timeline. It hides the microseconds that a message needs per byte.
+// resolution is the precision of a timeline. It hides the microseconds that a message needs per byte, which vary
+// a little between runs. Those only ever add to a time, so the recorder rounds down.
 const resolution = 100 * time.Microsecond
 
 // recorder collects the events of all nodes, between the calls of start and stop.
@@ -57,7 +58,7 @@ func (r *recorder) add(e Event) {
 	// A restarted node reloads its configurations, and rejects its peers' status polls. Both would only distract.
 	isPoll := e.Kind == "response" && e.Node != 2
 	e.Hidden = isPoll || e.Rule.Rule == raft.RuleConfigAppend
-	e.At = time.Since(r.began).Round(resolution)
+	e.At = time.Since(r.began).Truncate(resolution)
 	r.events = append(r.events, e)
 }
 
