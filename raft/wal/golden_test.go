@@ -26,7 +26,7 @@ var goldenFiles = map[string]string{
 	"testdata/segment-2.hex":      "wal/0000000000000001.wal",
 	"testdata/segment-2-next.hex": "wal/0000000000000002.wal",
 	"testdata/snapshot-1.hex":     "snapshots/0000000000000002-000000000000012c.snapshot",
-	"testdata/identity-2.json":    "identity.json",
+	"testdata/identity-3.json":    "identity.json",
 }
 
 const (
@@ -139,31 +139,33 @@ func TestGoldenDirectoryOpens(t *testing.T) {
 	require.Equal(t, goldenSnapshotData, string(mustLoad(t, dir, restored.Snapshot)))
 }
 
-// An older dbdb would skip commands that it does not know. So before such commands can be saved, Open raises the
-// format in identity.json, which makes an older dbdb reject the directory.
-func TestOpenUpgradesAnOlderDirectoryUnlessItIsReadOnly(t *testing.T) {
+func TestDirectoryOfAnEarlierFormatOpens(t *testing.T) {
+	for _, goldenFile := range []string{"testdata/identity-1.json", "testdata/identity-2.json"} {
+		t.Run(goldenFile, func(t *testing.T) {
+			identity, err := os.ReadFile(goldenFile)
+			require.NoError(t, err)
+			disk := goldenDisk(t)
+			disk.WriteFile(identityPath, identity)
+
+			dir, restored := crashAndReopen(t, disk, goldenSegmentBytes)
+
+			require.Equal(t, goldenIdentity, dir.Identity())
+			require.Equal(t, goldenState, restored)
+		})
+	}
+}
+
+func TestReadOnlyDirectoryHasItsLogAndRejectsWrites(t *testing.T) {
 	disk := goldenDisk(t)
 	disk.Crash(simdisk.LoseUnsynced) // goldenDisk left the directory open, and the crash releases its lock.
-	newFormat := readFile(t, disk, identityPath)
-	oldFormat, err := os.ReadFile("testdata/identity-1.json")
-	require.NoError(t, err)
-	disk.WriteFile(identityPath, oldFormat)
 	readOnly := options(goldenSegmentBytes)
 	readOnly.ReadOnly = true
 
-	// A read-only Open reads the log, rejects writes, and keeps the old format.
 	dir, err := wal.Open(disk, dataDir, readOnly)
+
 	require.NoError(t, err)
 	require.Equal(t, goldenState.Entries, dir.Log().Restored().Entries)
 	require.Error(t, dir.SetCluster("3f2a", notFounding))
 	require.Error(t, dir.Log().Save(raft.Save{Seq: 1, Term: goldenState.Term + 1}))
 	require.NoError(t, dir.Close())
-	require.Equal(t, string(oldFormat), string(readFile(t, disk, identityPath)))
-
-	// A normal Open keeps the identity and the log, and durably writes the new format.
-	dir = mustOpen(t, disk, goldenSegmentBytes)
-	require.Equal(t, goldenIdentity, dir.Identity())
-	require.Equal(t, goldenState.Entries, dir.Log().Restored().Entries)
-	disk.Crash(simdisk.LoseUnsynced)
-	require.Equal(t, string(newFormat), string(readFile(t, disk, identityPath)))
 }

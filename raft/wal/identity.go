@@ -20,16 +20,10 @@ const (
 	maxIdentityBytes = 64 << 10
 )
 
-// The format number in identity.json covers the whole data directory, including the commands in the
-// log. It is raised whenever the directory may hold something that an older dbdb would misread.
-const (
-	// baseFormat is the format of a new directory. In format 1, a command had only one operation.
-	baseFormat = 2
-	// versionedFormat is the format of a directory whose log has a cluster version, and so may use
-	// the features of that version. See raft.Raft.RaiseVersion. A directory keeps baseFormat until
-	// then, so that an older dbdb can still open it.
-	versionedFormat = 3
-)
+// directoryFormat is the format number that this release writes to identity.json. The number covers
+// the whole data directory, and a release rejects a number above its own. Formats 1 and 2 allow only
+// a part of what format 3 allows, so they are read in the same way.
+const directoryFormat = 3
 
 // Identity says whose data a directory holds.
 type Identity struct {
@@ -64,13 +58,13 @@ func (i Identity) encode(format uint64) []byte {
 	return append(b, '\n')
 }
 
-// readIdentity returns a directory's identity and format. The file must match the output of encode
-// byte for byte. The error is fs.ErrNotExist if the file is missing.
-func readIdentity(fsys FS, dir string) (i Identity, format uint64, err error) {
+// readIdentity returns a directory's identity. The file must match the output of encode byte for
+// byte. The error is fs.ErrNotExist if the file is missing.
+func readIdentity(fsys FS, dir string) (Identity, error) {
 	name := path.Join(dir, identityName)
 	b, _, err := readFile(fsys, name, 0, maxIdentityBytes, nil)
 	if err != nil {
-		return Identity{}, 0, err
+		return Identity{}, err
 	}
 	// The format is checked before the error, because a newer format may change the types of other
 	// fields. Unmarshal then fails, but still fills in Format.
@@ -78,22 +72,22 @@ func readIdentity(fsys FS, dir string) (i Identity, format uint64, err error) {
 	err = json.Unmarshal(b, &file)
 	switch {
 	case file.Format == 0:
-		return Identity{}, 0, &CorruptError{name, 0, "this is not an identity file"}
-	case file.Format > versionedFormat:
-		return Identity{}, 0, &FormatError{name, file.Format}
+		return Identity{}, &CorruptError{name, 0, "this is not an identity file"}
+	case file.Format > directoryFormat:
+		return Identity{}, &FormatError{name, file.Format}
 	case err != nil:
-		return Identity{}, 0, &CorruptError{name, 0, err.Error()}
+		return Identity{}, &CorruptError{name, 0, err.Error()}
 	}
 	if !bytes.Equal(file.Identity.encode(file.Format), b) {
-		return Identity{}, 0, &CorruptError{name, 0, "invalid checksum or file format"}
+		return Identity{}, &CorruptError{name, 0, "invalid checksum or file format"}
 	}
-	return file.Identity, file.Format, nil
+	return file.Identity, nil
 }
 
 // writeIdentity replaces identity.json atomically and durably.
-func writeIdentity(fsys FS, dir string, i Identity, format uint64) error {
+func writeIdentity(fsys FS, dir string, i Identity) error {
 	return writeFile(fsys, dir, identityTmpName, identityName, func(f File) error {
-		_, err := f.WriteAt(i.encode(format), 0)
+		_, err := f.WriteAt(i.encode(directoryFormat), 0)
 		return err
 	})
 }

@@ -110,7 +110,7 @@ func problemOf(found Inspection, err error) problem {
 // inspectOnce reads the directory as if no node were using it.
 func inspectOnce(fsys FS, dir string) (Inspection, error) {
 	d := &Dir{fsys: fsys, path: dir}
-	identity, _, identityErr := readIdentity(fsys, dir)
+	identity, identityErr := readIdentity(fsys, dir)
 	if errors.Is(identityErr, fs.ErrNotExist) {
 		identityErr = cmp.Or(d.checkUnused(), identityErr)
 	}

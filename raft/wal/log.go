@@ -24,10 +24,6 @@ type Log struct {
 	snapshots    snapshotFiles
 	// snapshotBytes is the size of the current snapshot's file. See segmentLimit.
 	snapshotBytes int64
-	// requireVersionedFormat raises the format number of the data directory. It must be called
-	// before saving a configuration that has a Version, which older releases would report as
-	// corruption. See Dir.requireVersionedFormat.
-	requireVersionedFormat func() error
 
 	restored *raft.Restored // what Restored will return, or nil once it has been called
 	repair   *Repair        // the torn write that recovery erased, or nil
@@ -213,11 +209,6 @@ func (l *Log) encodeFrame(saves []raft.Save) ([]byte, error) {
 		r := l.state.recordOf(s)
 		if err := l.state.accept(r); err != nil {
 			return nil, fmt.Errorf("refusing to write a Save: %w", err)
-		}
-		if l.state.hasClusterVersion {
-			if err := l.requireVersionedFormat(); err != nil {
-				return nil, err
-			}
 		}
 		frame = appendRecord(frame, r)
 	}

@@ -55,9 +55,6 @@ type state struct {
 	// Recovery may replay a truncation that reaches back into a removed segment. The term of the
 	// log's last entry is then unknown, and termStarts[0].term is 0. See learnLastTerm.
 	termStarts []position
-	// hasClusterVersion is set once the configuration in an entry or a snapshot has had a cluster
-	// version. See raft.Configuration.Version.
-	hasClusterVersion bool
 }
 
 // newState returns the state from which recovery replays a segment that starts with this summary.
@@ -104,9 +101,6 @@ func (s *state) accept(r record) error {
 		return err
 	}
 	if r.Snapshot.Index != 0 {
-		if r.Snapshot.Configuration.Version > 0 {
-			s.hasClusterVersion = true
-		}
 		if err := s.acceptSnapshot(positionOf(r.Snapshot), r.discardsLog); err != nil {
 			return err
 		}
@@ -215,12 +209,8 @@ func (s *state) acceptEntry(e raft.Entry) error {
 		return fmt.Errorf("entry %v has unknown kind %d", e, e.Kind)
 	}
 	if e.Kind == raft.EntryConfiguration {
-		c, err := raft.DecodeConfiguration(e.Data)
-		if err != nil {
+		if _, err := raft.DecodeConfiguration(e.Data); err != nil {
 			return fmt.Errorf("entry %v: %w", e, err)
-		}
-		if c.Version > 0 {
-			s.hasClusterVersion = true
 		}
 	}
 	s.last = position{e.Index, e.Term}
