@@ -22,7 +22,6 @@ contents:
   - {src: cmd/dbdb/package/lintian-overrides, dst: /usr/share/lintian/overrides/dbdb}
   - {dst: /etc/dbdb, type: dir}
 scripts:
-  preinstall: cmd/dbdb/package/preinstall
   postinstall: cmd/dbdb/package/postinstall
   preremove: cmd/dbdb/package/preremove
   postremove: cmd/dbdb/package/postremove

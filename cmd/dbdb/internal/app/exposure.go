@@ -15,8 +15,7 @@ const adviceForANewNode = `Either generate the secrets with "dbdb key > cluster.
 and start each with --cluster-key cluster.key --token-file tokens (DBDB_CLUSTER_KEY, DBDB_TOKEN_FILE).
 Or, if everyone who reaches the node may read and destroy its data, add --insecure (DBDB_INSECURE=true).`
 
-// adviceForAMember names the variable and not the flag, because 1.13.0 rejects the flag after a rollback.
-const adviceForAMember = `This node has data. If its cluster runs without these secrets, set DBDB_INSECURE=true to start it as before.
+const adviceForAMember = `This node has data. If its cluster runs without these secrets, set DBDB_INSECURE=true to start it.
 Afterwards, secure all nodes together, because a cluster key on only one node splits the cluster:
 see "Secure a running cluster" in the manual's security.md. If the other nodes have the secrets, give it the same files.`
 

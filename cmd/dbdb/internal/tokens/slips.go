@@ -9,7 +9,7 @@ import (
 
 // This file rejects the lines on which a slip would grant access. A heading, or a token that has lost its permissions,
 // looks like a full token that stands alone. So only the file's first token may stand alone, and a later full token
-// says "full". The package's preinstall script repeats that rule, because it runs before the new binary is unpacked.
+// says "full".
 //
 // The rule cannot protect the first token, so the other checks look for signs that it was not meant to be full.
 
