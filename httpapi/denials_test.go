@@ -9,9 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dbdb/kvstore"
 	"dbdb/kvstore/api"
-	"dbdb/kvstore/cluster"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -21,12 +19,11 @@ import (
 func guardedServer(t *testing.T) (*Server, *strings.Builder) {
 	log := &strings.Builder{}
 	tokens := map[string]*api.Permissions{"root": fullAccess, "viewer": {Read: []string{"public/"}}}
-	s, f := leaderServer(t, func(o *Options) {
+	s, _ := leaderServer(t, func(o *Options) {
 		o.Logger = slog.New(slog.NewTextHandler(log, nil))
 		o.Permissions = func(token string) *api.Permissions { return tokens[token] }
 		o.IdempotencyWindow = 4
 	})
-	f.Change(func(i *cluster.Info) { i.Version = kvstore.IdempotencyVersion })
 	return s, log
 }
 

@@ -72,6 +72,18 @@ func TestPositionOfAnotherClusterIsNotProposed(t *testing.T) {
 	})
 }
 
+// A stale position would end the client's retries with an unknown outcome, although another node can serve them.
+func TestNodeWithoutAClusterDoesNotCallAPositionStale(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := dbdbtest.NewVirtualUnstarted(t, 2)
+		c.Nodes[0].Start()
+
+		w := send(nodeOf(t, c, 0), "POST", "/apply", setX, keyed("k"), header("Dbdb-Position", "3f2a0000-1"))
+
+		requireProblem(t, w.Result(), 503, "not_member")
+	})
+}
+
 func TestPositionOutsideTheWindowIsAnUnknownOutcome(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := start(t)

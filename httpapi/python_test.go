@@ -97,7 +97,7 @@ func refuse(w http.ResponseWriter, status int) {
 type writeProxy struct {
 	t        *testing.T
 	faults   []int // by attempt; the last one repeats
-	old      bool  // hide that the cluster deduplicates
+	hides    bool  // remove the position from responses
 	attempts atomic.Int64
 	identity atomic.Pointer[[2]string]
 }
@@ -110,7 +110,7 @@ func (p *writeProxy) before(n *dbdbtest.Node) string {
 			identity := [2]string{r.Header.Get("Idempotency-Key"), r.Header.Get("Dbdb-Position")}
 			p.identity.CompareAndSwap(nil, &identity)
 			assert.Equal(p.t, *p.identity.Load(), identity, "a retry changed the key or position")
-			assert.Equal(p.t, p.old, identity[1] == "", "position %q", identity[1])
+			assert.Equal(p.t, p.hides, identity[1] == "", "position %q", identity[1])
 		}
 		if fault >= http.StatusBadRequest {
 			refuse(w, fault)
@@ -127,7 +127,7 @@ func (p *writeProxy) before(n *dbdbtest.Node) string {
 			_, _ = io.WriteString(w, e.body)
 			return
 		}
-		if !p.old {
+		if !p.hides {
 			w.Header().Set("Dbdb-Position", response.Header().Get("Dbdb-Position"))
 		}
 		w.Header()["Content-Type"] = response.Header()["Content-Type"]
@@ -151,7 +151,7 @@ func TestPythonWrite(t *testing.T) {
 	dead := dbdbtest.NewUnstarted(t, 1).Nodes[0].URL
 	for _, tc := range []struct {
 		name, key, timeout string
-		old                bool
+		hidesPosition      bool
 		faults             []int
 		want               string
 		retried, stored    bool
@@ -163,18 +163,18 @@ func TestPythonWrite(t *testing.T) {
 		{"never settled", "c", "2", false, []int{dropResponse, 503}, "OutcomeUnknown", true, true},
 		{"unavailable", "d", "1", false, []int{503}, "NotApplied", true, false},
 		{"invalid", "e", "30", false, []int{400}, "NotApplied", false, false},
-		{"old cluster, rejected", "f", "30", true, []int{429, forwardWrite}, "True", true, true},
-		{"old cluster, lost response", "g", "30", true, []int{dropResponse, forwardWrite}, "OutcomeUnknown", false, true},
+		{"no position, rejected", "f", "30", true, []int{429, forwardWrite}, "True", true, true},
+		{"no position, lost response", "g", "30", true, []int{dropResponse, forwardWrite}, "OutcomeUnknown", false, true},
 		{"full", "i", "30", false, []int{507}, "NotApplied", false, false},
 		{"gateway's 503", "j", "30", false, []int{gatewayProblem, 400, forwardWrite}, "True", true, true},
-		{"old cluster, gateway's text", "k", "30", true, []int{gatewayText, forwardWrite}, "OutcomeUnknown", false, true},
-		{"old cluster, gateway's JSON", "l", "30", true, []int{gatewayJSON, forwardWrite}, "OutcomeUnknown", false, true},
-		{"old cluster, gateway's problem", "m", "30", true, []int{gatewayProblem, forwardWrite}, "OutcomeUnknown", false, true},
+		{"no position, gateway's text", "k", "30", true, []int{gatewayText, forwardWrite}, "OutcomeUnknown", false, true},
+		{"no position, gateway's JSON", "l", "30", true, []int{gatewayJSON, forwardWrite}, "OutcomeUnknown", false, true},
+		{"no position, gateway's problem", "m", "30", true, []int{gatewayProblem, forwardWrite}, "OutcomeUnknown", false, true},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			p := &writeProxy{t: t, faults: tc.faults, old: tc.old}
+			p := &writeProxy{t: t, faults: tc.faults, hides: tc.hidesPosition}
 			nodes := []string{p.before(c.Nodes[0]), p.before(c.Nodes[1])}
-			if !tc.old && tc.want != "NotApplied" { // an attempt there would be ambiguous
+			if !tc.hidesPosition && tc.want != "NotApplied" { // an attempt there would be ambiguous
 				nodes = append([]string{dead}, nodes...)
 			}
 			assert.Equal(t, tc.want, r.start(t, createKey, append([]string{tc.key, tc.timeout}, nodes...)...)())

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"dbdb/kvstore"
-	"dbdb/kvstore/api"
 	"dbdb/raft"
 )
 
@@ -40,9 +38,6 @@ const (
 //
 // On the leader, the request continues in pollQueueAsLeader.
 func (s *Server) AwaitTurn(ctx context.Context, key, waiter string, wait bool) (turn bool, applied raft.Index, err error) {
-	if err := s.requireQueues(ctx); err != nil {
-		return false, 0, err
-	}
 	// Server.Drain also ends the poll, so that the poll does not delay a shutdown.
 	pollCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -75,23 +70,10 @@ func (s *Server) AwaitTurn(ctx context.Context, key, waiter string, wait bool) (
 // LeaveQueue tells the leader that a waiter has stopped waiting, so that the waiters behind it can
 // get the turn. On the leader, the request continues in pollQueueAsLeader.
 func (s *Server) LeaveQueue(ctx context.Context, key, waiter string) error {
-	if err := s.requireQueues(ctx); err != nil {
-		return err
-	}
 	_, err := s.callLeader(ctx, pollQueue, encodeQueueRequest(queueLeave, key, waiter))
 	if errors.Is(err, raft.ErrOutcomeUnknown) {
 		// Leaving is safe to repeat. So the client gets raft.ErrNoLeader, which tells it to retry.
 		return raft.ErrNoLeader
-	}
-	return err
-}
-
-// requireQueues returns an error if the cluster version is too old for lock queues. They have no
-// version constant of their own, because they came with the same cluster version as idempotency keys.
-func (s *Server) requireQueues(ctx context.Context) error {
-	supported, err := s.HasVersion(ctx, kvstore.IdempotencyVersion)
-	if err == nil && !supported {
-		return api.OtherVersion.Because("lock queues need cluster version %d: run dbdb finalize; nothing was done", kvstore.IdempotencyVersion)
 	}
 	return err
 }

@@ -32,7 +32,7 @@ type quotaNode struct {
 
 func newQuotaNode(quota int64) *quotaNode {
 	n := &quotaNode{fake: newFake(node1, node1)}
-	n.State.Version, n.propose = raft.MaxVersion(), n.fake.Apply
+	n.propose = n.fake.Apply
 	n.server = cluster.New(cluster.Options{Backend: n, Store: n.Store, Logger: slog.New(slog.NewTextHandler(&n.log, nil)), Quota: quota})
 	return n
 }

@@ -24,7 +24,7 @@ func TestStatusOfALeader(t *testing.T) {
 	assert.Equal(t, 200, w.Code)
 	assert.JSONEq(t, `{
 		"name":"node1", "id":"node1.aaaaaa", "cluster":"`+testCluster+`", "state":"leader", "term":5, "leader":"node1",
-		"commitIndex":16, "appliedIndex":16, "lastIndex":16, "snapshotIndex":0, "keys":0, "storage":{"size":0}, "ready":true, "version":`+newestVersion+`, "release":"`+cluster.Release()+`", "clusterVersion":6,
+		"commitIndex":16, "appliedIndex":16, "lastIndex":16, "snapshotIndex":0, "keys":0, "storage":{"size":0}, "ready":true, "version":`+newestVersion+`, "release":"`+cluster.Release()+`", "clusterVersion":`+newestVersion+`,
 		"members":[
 			{"name":"node1","id":"node1.aaaaaa","role":"voter","raftAddr":"localhost:2221","httpAddr":"localhost:8221","reachable":true},
 			{"name":"node2","id":"node2.bbbbbb","role":"voter","raftAddr":"localhost:2222","httpAddr":"localhost:8222","reachable":true,"matchIndex":15,"nextIndex":16}

@@ -33,17 +33,39 @@ const (
 
 func TestDataOfEarlierVersionsOpensWhole(t *testing.T) {
 	t.Parallel()
-	archives, err := filepath.Glob("testdata/format*.tar.gz")
-	require.NoError(t, err)
-	require.NotEmpty(t, archives)
-	for _, archive := range archives {
-		name := strings.TrimSuffix(filepath.Base(archive), ".tar.gz")
+	for _, name := range allArchives(t) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := startFromArchive(t, name)
 			assert.JSONEq(t, archivedContents(t, name), contents(t, s))
 		})
 	}
+}
+
+func TestDataOfEarlierVersionsDeduplicatesARetry(t *testing.T) {
+	t.Parallel()
+	for _, name := range allArchives(t) {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := startFromArchive(t, name)
+			first, body := createWithIdempotencyKey(t, s, "retried")
+			require.Equal(t, http.StatusOK, first.StatusCode, body)
+
+			retry, body := createWithIdempotencyKey(t, s, "retried")
+
+			require.Equal(t, http.StatusOK, retry.StatusCode, body)
+			assert.Equal(t, "replayed", retry.Header.Get("Dbdb-Idempotency"))
+			assert.Equal(t, first.Header.Get("Dbdb-Index"), retry.Header.Get("Dbdb-Index"))
+		})
+	}
+}
+
+func TestStoredClusterVersionBelow9CountsAs9(t *testing.T) {
+	t.Parallel()
+
+	s := startFromArchive(t, archiveAtVersion6)
+
+	assert.EqualValues(t, 9, s.status().ClusterVersion)
 }
 
 // One keyed write is in the archive's snapshot, and the other is in the WAL after the snapshot. Both writes
@@ -69,7 +91,7 @@ func TestKeyedWritesOfAnEarlierVersionAreReplayed(t *testing.T) {
 	}
 }
 
-// createWithIdempotencyKey sends the write that created a key of an archive. It retries while the server is
+// createWithIdempotencyKey creates a key as the keyed writes of the archives did. It retries while the server is
 // unavailable, which happens on a slow machine.
 func createWithIdempotencyKey(t *testing.T, s *server, key string) (resp *http.Response, body string) {
 	write := fmt.Sprintf(`{"op":"set","key":%q,"value":"once","if":0}`, key)
@@ -145,6 +167,17 @@ func valueHashes(t *testing.T, list, prefix string) map[string]string {
 		}
 	}
 	return hashes
+}
+
+// allArchives returns the names of the archives in testdata.
+func allArchives(t *testing.T) (names []string) {
+	archives, err := filepath.Glob("testdata/format*.tar.gz")
+	require.NoError(t, err)
+	require.NotEmpty(t, archives)
+	for _, archive := range archives {
+		names = append(names, strings.TrimSuffix(filepath.Base(archive), ".tar.gz"))
+	}
+	return names
 }
 
 // startFromArchive starts a single-node cluster on the data directory in an archive.

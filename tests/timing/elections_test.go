@@ -181,13 +181,6 @@ func TestResetConnectionsCauseNoElection(t *testing.T) {
 	})
 }
 
-func TestVersionRaiseCausesNoElection(t *testing.T) {
-	old := func(_ int, config *dbdbtest.ServeConfig) { config.ClusterVersion = raft.OldestVersion }
-	requireNoElection(t, old, func(c *watchedCluster) {
-		c.Timed(c.Leader, simcluster.Request{Method: "POST", Path: "/v1/upgrade/finalize"})
-	})
-}
-
 func TestKeyRotationCausesNoElection(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "cluster.key")
 	oldKey, newKey := rpc.NewSecret(), rpc.NewSecret()

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"dbdb/raft"
 	"dbdb/tests/partition/history"
 )
 
@@ -102,11 +101,8 @@ func drawOrdinaryWorld(rng *rand.Rand) World {
 	if oneIn(rng, 4) {
 		w.Quota = 128 * kib
 	}
-	if oneIn(rng, 6) {
-		w.ClusterVersion = raft.OldestVersion
-	}
-	w.DisabledWorkloads = drawDisabledWorkloads(rng)
 	w.BehindBalancer = oneIn(rng, 4)
+	w.DisabledWorkloads = drawDisabledWorkloads(rng)
 	return w
 }
 
@@ -190,7 +186,6 @@ func (w *World) prepareToFillLimits() {
 func (w *World) removeRestrictions() {
 	w.Quota = useDefault
 	w.IdempotencyWindow = useDefault
-	w.ClusterVersion = useDefault
 }
 
 // drawElectionTimeouts gives all nodes the same long election timeout, or else draws a timeout for each node.

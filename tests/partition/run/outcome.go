@@ -51,11 +51,8 @@ func (c *HTTPClient) isAllowedError(resp Response) bool {
 	if resp.Status == noResponse || resp.Status == http.StatusGatewayTimeout {
 		return true // A fault can delay any request, or break its connection.
 	}
-	switch resp.Code() {
-	case api.QuotaExceeded.Code:
+	if resp.Code() == api.QuotaExceeded.Code {
 		return c.World.Quota != 0
-	case api.OtherVersion.Code:
-		return c.World.ClusterVersion != 0 // The cluster began at an old version, without the newer features.
 	}
 	isUnavailable := resp.Status == http.StatusServiceUnavailable
 	isOverloaded := resp.Status == http.StatusTooManyRequests

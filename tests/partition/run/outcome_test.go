@@ -4,14 +4,13 @@ import (
 	"testing"
 
 	"dbdb/kvstore/api"
-	"dbdb/raft"
 	"dbdb/tests/partition/cluster"
 
 	"github.com/stretchr/testify/assert"
 )
 
 func TestRejectionIsA4xxThatTheRunDoesNotExplain(t *testing.T) {
-	c := HTTPClient{Env: &Env{World: cluster.World{ClusterVersion: raft.OldestVersion}}}
+	c := HTTPClient{Env: &Env{World: cluster.World{Quota: 1 << 20}}}
 	isRejection := func(p api.Problem) bool {
 		return c.IsRejection(Response{Status: p.Status, Body: `{"code":"` + p.Code + `"}`})
 	}
@@ -20,7 +19,7 @@ func TestRejectionIsA4xxThatTheRunDoesNotExplain(t *testing.T) {
 	for _, p := range []api.Problem{api.ConditionFailed, api.UnknownKey, ofNewOperation} {
 		assert.True(t, isRejection(p), p.Code)
 	}
-	for _, p := range []api.Problem{api.OtherVersion, api.Busy, api.NoLeader, api.OutcomeUnknown, api.Internal} {
+	for _, p := range []api.Problem{api.QuotaExceeded, api.Busy, api.NoLeader, api.OutcomeUnknown, api.Internal} {
 		assert.False(t, isRejection(p), p.Code)
 	}
 }

@@ -82,8 +82,8 @@ func awaitResult(env *run.Env) {
 	env.Await(fmt.Sprintf("%s gets a result", body), func() bool {
 		c.NextNode()
 		resp := c.Send(http.MethodPost, "/apply", string(body))
-		isFinalRefusal := resp.Code() == api.QuotaExceeded.Code || resp.Code() == api.OtherVersion.Code
-		return resp.Outcome == history.Succeeded || c.IsRejection(resp) || isFinalRefusal
+		isStoreFull := resp.Code() == api.QuotaExceeded.Code
+		return resp.Outcome == history.Succeeded || c.IsRejection(resp) || isStoreFull
 	})
 }
 
@@ -116,7 +116,7 @@ func runRound(number int, reader *run.HTTPClient, writers []*run.HTTPClient) (ro
 			if w.Outcome == history.Unknown {
 				unknownOutcomes++
 			}
-			// A write that has failed had no effect. That includes a refusal for the quota or the cluster version.
+			// A write that has failed had no effect. That includes a refusal for the quota.
 			if w.Outcome != history.Failed {
 				round = append(round, w)
 			}
@@ -127,7 +127,7 @@ func runRound(number int, reader *run.HTTPClient, writers []*run.HTTPClient) (ro
 }
 
 // sendOperation sends half of the operations once, and the others with retries. A safe retry needs a position (see
-// doc.go), which is missing if the last read has failed, or if the cluster's version is too old.
+// doc.go), which is missing if the last read has failed.
 func sendOperation(c *run.HTTPClient, o spec.Operation, position string) model.Request {
 	body, err := json.Marshal(o)
 	testkit.Must(err)

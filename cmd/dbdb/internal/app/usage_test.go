@@ -155,7 +155,7 @@ func TestVersionGoesToStdout(t *testing.T) {
 
 	assert.Equal(t, 0, code)
 	assert.Empty(t, stderr)
-	want := fmt.Sprintf(`^dbdb .*go1\.\d+.*\nIt works in clusters of version 6 to %d\.\n$`, raft.MaxVersion())
+	want := fmt.Sprintf(`^dbdb .*go1\.\d+.*\nIt works in clusters of version 9 to %d\.\n$`, raft.MaxVersion())
 	assert.Regexp(t, want, stdout)
 }
 

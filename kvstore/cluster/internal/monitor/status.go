@@ -48,7 +48,7 @@ func (mon *Monitor) Status(info Info) api.StatusReply {
 	}
 	if info.Cluster != "" {
 		status.State = info.State.String()
-		status.ClusterVersion = max(info.Version, raft.OldestVersion)
+		status.ClusterVersion = info.Version
 	}
 	for _, m := range Members(info) {
 		status.Members = append(status.Members, mon.memberStatus(info, m))
