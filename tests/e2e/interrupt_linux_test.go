@@ -1,44 +1,44 @@
 package e2e
 
 import (
-	"context"
-	"fmt"
-	"os"
+	"net/http"
+	"net/http/httptest"
 	"os/exec"
-	"strconv"
+	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 )
 
-// The kernel rarely gives Ctrl-C to another thread than the main one, so this test chooses each thread in turn.
-func TestCtrlCStoresNoHalfValueWhicheverThreadReceivesIt(t *testing.T) {
-	t.Parallel()
-	for try := range 100 {
-		interruptThread := func(pid int) error {
-			threads, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
-			require.NoError(t, err)
-			thread, err := strconv.Atoi(threads[try%len(threads)].Name())
-			require.NoError(t, err)
-			return syscall.Tgkill(pid, thread, syscall.SIGINT)
-		}
-
-		stderr, err := interruptHalfValue(t, interruptThread)
-
-		require.EqualError(t, err, "signal: interrupt")
-		require.Equal(t, "dbdb: cannot read the value: interrupted\n", stderr)
-	}
+// interruptHalfValue starts dbdb set, and writes a part of a value to it. It then sends the signal, ends the input at
+// once, and returns the command's error output and how the command has ended.
+func interruptHalfValue(t *testing.T, signal syscall.Signal) (string, error) {
+	node := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the command has sent a request") }))
+	defer node.Close()
+	set := exec.Command(binary, "set", "x", "--http", node.Listener.Addr().String())
+	var stderr strings.Builder
+	set.Stderr = &stderr
+	input, err := set.StdinPipe()
+	require.NoError(t, err)
+	require.NoError(t, set.Start())
+	_, err = input.Write(make([]byte, 100<<10)) // This is more than a pipe holds, so it waits until the command reads.
+	require.NoError(t, err)
+	require.NoError(t, set.Process.Signal(signal))
+	require.NoError(t, input.Close())
+	err = set.Wait()
+	return stderr.String(), err
 }
 
-// Before it exits, a command signals each of its own threads, if the user's quota allows that.
-func TestCommandEndsWithoutAQuotaOfQueuedSignals(t *testing.T) {
+// The signal and the end of the input race, so a single try could miss a fault.
+func TestSignalStoresNoHalfValue(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
+	for _, signal := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM} {
+		for range 50 {
+			stderr, err := interruptHalfValue(t, signal)
 
-	err := exec.CommandContext(ctx, "bash", "-c", `ulimit -i 0; exec "$0" version`, binary).Run()
-
-	require.NoError(t, err)
+			require.EqualError(t, err, "signal: "+signal.String())
+			require.Empty(t, stderr, "the command has handled the signal, and so could have missed it")
+		}
+	}
 }

@@ -3,28 +3,32 @@ package commands
 import (
 	"context"
 	"io"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
-	"dbdb/cmd/dbdb/internal/cli"
 	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 )
 
-// This file tests that Ctrl-C completes no change, even if the signal is handled late.
+// This file tests a Ctrl-C that comes at the end of a command's input, or just before the command's change.
 
-// lateSignal stands for a SIGINT that has reached the process, but is handled only when the command asks for it.
-type lateSignal struct{ cancel context.CancelFunc }
+// interruptedPipe is the output of a program that Ctrl-C ends. It calls interrupt before it reports its end.
+type interruptedPipe struct {
+	output    io.Reader
+	interrupt func()
+}
 
-func (lateSignal) SetRule(cli.SIGINTRule) {}
-func (s lateSignal) CatchUp()             { s.cancel() }
-
-func withLateSignal(t *testing.T) context.Context {
-	ctx, cancel := context.WithCancel(t.Context())
-	return cli.WithSignals(ctx, lateSignal{cancel})
+func (p interruptedPipe) Read(buffer []byte) (int, error) {
+	n, err := p.output.Read(buffer)
+	if err == io.EOF {
+		p.interrupt()
+	}
+	return n, err
 }
 
 func TestInputThatCtrlCHasEndedIsNotStored(t *testing.T) {
@@ -37,9 +41,11 @@ func TestInputThatCtrlCHasEndedIsNotStored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
 		for _, tc := range cases {
+			ctx, cancel := context.WithCancel(t.Context())
+			input := interruptedPipe{output: strings.NewReader(tc.input), interrupt: cancel}
 			var stderr strings.Builder
 
-			code := n.exec(withLateSignal(t), strings.NewReader(tc.input), io.Discard, &stderr, strings.Fields(tc.command)...)
+			code := n.exec(ctx, input, io.Discard, &stderr, strings.Fields(tc.command)...)
 
 			assert.Equal(t, exitFailure, code, tc.command)
 			assert.Contains(t, stderr.String(), "interrupted")
@@ -48,17 +54,29 @@ func TestInputThatCtrlCHasEndedIsNotStored(t *testing.T) {
 	})
 }
 
-// spreadingSignal is a context that has ended, but has not yet canceled the contexts that were derived from it.
-type spreadingSignal struct {
-	context.Context
-	hasEnded atomic.Bool
+// An import catches Ctrl-C, so that it can say what it has stored. It may therefore see the end of its input first.
+func TestImportStoresNoHalfValueWhereverItsInputEnds(t *testing.T) {
+	const line = `{"key":"a","value":"whole"}`
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		for end := range len(line) {
+			code, _, stderr := n.pipe(line[:end], "import")
+
+			assert.Equal(t, exitFailure, code, line[:end])
+			assert.Regexp(t, "[Nn]othing was stored", stderr)
+			assert.Empty(t, n.keys(), line[:end])
+		}
+	})
 }
 
-func (*spreadingSignal) SetRule(cli.SIGINTRule) {}
-func (s *spreadingSignal) CatchUp()             { s.hasEnded.Store(true) }
+// spreadingSignal is a context that can end, but has not yet canceled the contexts that were derived from it.
+type spreadingSignal struct {
+	context.Context
+	hasEnded func() bool
+}
 
-func (s *spreadingSignal) Err() error {
-	if s.hasEnded.Load() {
+func (s spreadingSignal) Err() error {
+	if s.hasEnded() {
 		return context.Canceled
 	}
 	return s.Context.Err()
@@ -67,10 +85,14 @@ func (s *spreadingSignal) Err() error {
 func TestImportSendsNoLastBatchWhileCtrlCSpreads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
-		signal := &spreadingSignal{Context: t.Context()}
-		input := strings.NewReader(`{"key":"a","value":"1"}`)
+		var isInterrupted atomic.Bool
+		ctx := spreadingSignal{Context: t.Context(), hasEnded: isInterrupted.Load}
+		input := interruptedPipe{
+			output:    strings.NewReader(`{"key":"a","value":"1"}`),
+			interrupt: func() { isInterrupted.Store(true) },
+		}
 
-		code := n.exec(cli.WithSignals(signal, signal), input, io.Discard, io.Discard, "import")
+		code := n.exec(ctx, input, io.Discard, io.Discard, "import")
 
 		assert.Equal(t, exitFailure, code)
 		assert.Empty(t, n.keys())
@@ -79,9 +101,11 @@ func TestImportSendsNoLastBatchWhileCtrlCSpreads(t *testing.T) {
 
 func TestCtrlCBeforeTheFirstKeyDoesNotBlameTheFormat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		input := interruptedPipe{output: strings.NewReader(""), interrupt: cancel}
 		var stderr strings.Builder
 
-		newNode(t).exec(withLateSignal(t), strings.NewReader(""), io.Discard, &stderr, "import")
+		newNode(t).exec(ctx, input, io.Discard, &stderr, "import")
 
 		assert.Equal(t, "dbdb: interrupted. Nothing was stored\n", stderr.String())
 	})
@@ -90,10 +114,21 @@ func TestCtrlCBeforeTheFirstKeyDoesNotBlameTheFormat(t *testing.T) {
 func TestCtrlCAfterTheLastKeyOfAnExportKeepsTheOldFile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := testkit.TempFile(t, "all", "old")
+		newFileHasMarker := func() bool {
+			newFiles, _ := filepath.Glob(path + ".*")
+			if len(newFiles) == 0 {
+				return false
+			}
+			text, _ := os.ReadFile(newFiles[0])
+			return strings.Contains(string(text), `"since"`)
+		}
+		ctx := spreadingSignal{Context: t.Context(), hasEnded: newFileHasMarker}
+		var stderr strings.Builder
 
-		code := nodeWith(t, "a").exec(withLateSignal(t), nil, io.Discard, io.Discard, "export", "--to", path)
+		code := nodeWith(t, "a").exec(ctx, nil, io.Discard, &stderr, "export", "--to", path)
 
 		assert.Equal(t, exitFailure, code)
+		assert.Contains(t, stderr.String(), "was not replaced: interrupted")
 		assert.Equal(t, "old", readFile(t, path))
 	})
 }
