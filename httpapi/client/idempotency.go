@@ -26,7 +26,7 @@ const (
 
 // position is a log index that was committed when the client received it. A write carries a position because the
 // cluster remembers only recent results. If the cluster has evicted a result since that index, it could miss a
-// duplicate, so it rejects the write as stale. The value is empty if the cluster does not deduplicate writes.
+// duplicate, so it rejects the write as stale. The value is empty if a proxy has withheld it.
 type position struct {
 	value     string
 	requested time.Time
@@ -40,8 +40,8 @@ func outdatedPosition() *Error {
 	return &Error{Status: http.StatusBadRequest, Code: "stale_position", cause: errOutdatedPosition}
 }
 
-// writeKeys runs a write with an idempotency key and a position, which make it safe to repeat. It first checks that the
-// cluster deduplicates, because a cluster below version 9 would ignore the key.
+// writeKeys runs a write with an idempotency key and a position, which make it safe to repeat. If a proxy blocks the
+// position query or removes its header, nothing shows that the key would reach the cluster, so the write gets neither.
 func (c *Client) writeKeys(ctx context.Context, write call) (*attempt, error) {
 	// One permit covers both requests, so that the position does not age while the write waits for a permit.
 	ctx, free, err := c.takePermit(ctx, c.limiters.writes, &write)

@@ -214,7 +214,7 @@ func noLeaderAfter(d time.Duration) fault {
 	}
 }
 
-// withoutDeduplication imitates cluster version 8, which ignores idempotency keys, and so may apply a retry again.
+// withoutDeduplication imitates a proxy that drops idempotency keys and positions, so a retry may be applied again.
 func withoutDeduplication(next fault) fault {
 	return func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 		r.Header.Del("Idempotency-Key")

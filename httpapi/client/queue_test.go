@@ -18,7 +18,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// This file tests how Lock waits for another holder: in the leader's queue, or with a watch below cluster version 9.
+// This file tests how Lock waits for another holder: in the leader's queue, or with a watch if a proxy blocks the queue.
 //
 // The leader gives one waiter at a time its turn to create the lock's key, in the order of arrival. A waiter learns of
 // its turn through a long poll, which is a request that the node holds open.
@@ -208,18 +208,18 @@ func TestWaiterPollsIfItsRequestsMayNotWait(t *testing.T) {
 	})
 }
 
-// withoutQueues imitates cluster version 8, which has no lock queues.
+// withoutQueues imitates a proxy that blocks the lock queues.
 func withoutQueues(next fault) fault {
 	return func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 		if r.URL.Path == "/v1/queue" {
-			respond(409, "other_version")(w, r, node)
+			http.NotFound(w, r)
 			return
 		}
 		next(w, r, node)
 	}
 }
 
-func TestWaiterWatchesIfTheClusterHasNoQueues(t *testing.T) {
+func TestWaiterWatchesIfAProxyBlocksTheQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const holdTime = time.Minute / 7 // A waiter that polled would not hit this odd time exactly.
 		c := dialThrough(t, withoutQueues(pass))

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"io/fs"
 	"maps"
@@ -181,24 +180,9 @@ func TestRecoverRefusesWhilePeerStateIsUnknown(t *testing.T) {
 	})
 }
 
-// downgradeToFormat1 rewrites the format number in a data directory's identity.json, and corrects the checksum.
-func downgradeToFormat1(t *testing.T, dir string) {
-	name := filepath.Join(dir, "identity.json")
-	text, err := os.ReadFile(name)
-	require.NoError(t, err)
-	downgraded := strings.Replace(string(text), `"format": 3`, `"format": 1`, 1)
-
-	// The checksum is the last field, and is computed while that field is empty.
-	body, _, _ := strings.Cut(downgraded, `"crc32c"`)
-	sum := crc32.Checksum([]byte(body+"\"crc32c\": \"\"\n}"), crc32.MakeTable(crc32.Castagnoli))
-	require.NoError(t, os.WriteFile(name, fmt.Appendf(nil, "%s\"crc32c\": \"%08x\"\n}\n", body, sum), 0o600))
-}
-
-// An older dbdb refuses a directory of a newer format, so a dry run must not upgrade the directory.
 func TestRecoverDryRunChangesNoFile(t *testing.T) {
 	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
 		node1, _ := m.StoppedPair()
-		downgradeToFormat1(t, node1.Dir)
 		before := apptest.ReadAllFiles(t, node1.Dir)
 
 		code, stdout, stderr := node1.RunRecover()
