@@ -50,6 +50,20 @@ func TestRestoreOfChangedKeysKeepsNewKeys(t *testing.T) {
 	assert.Equal(t, "user/1=Ada user/2=Grace user/3=Edsger", r.keys(node1))
 }
 
+func TestCutBackupIsRefusedAndAnEditedOneIsImported(t *testing.T) {
+	t.Parallel()
+	needsProgram(t, "jq")
+	r, node1 := newBackedUpNode(t)
+	r.run("dbdb del --prefix user/")
+	steps := shellExamples(t, backupPage, "Damaged and edited backups")
+
+	r.follow(steps.upTo(t, "dbdb import")...)
+	assert.Empty(t, r.keys(node1))
+
+	r.follow(steps.after(t, "dbdb import")...)
+	assert.Equal(t, "user/1=Augusta user/2=Grace", r.keys(node1))
+}
+
 func TestCopyToAnotherPrefixIsExact(t *testing.T) {
 	t.Parallel()
 	r := newReader(t)

@@ -22,8 +22,9 @@ var (
 	measurement = regexp.MustCompile(`^(\d+|[\d.]+(µs|ms|s)|-)$`)
 	// logIndex matches an index of the log. A fencing token is such an index.
 	logIndex = regexp.MustCompile(`\b((?:index|entry|token)(?:":| ))(\d+)`)
-	// finalError matches an output that ends with an error. Earlier lines with that prefix only report progress.
-	finalError = regexp.MustCompile(`(?m)^(dbdb|curl): .*\n\z`)
+	// finalError matches an output that ends with an error, or with an import's advice after it. Earlier lines with
+	// that prefix only report progress.
+	finalError = regexp.MustCompile(`(?m)^(dbdb|curl): .*\n(Nothing was stored\. .*\n)?\z`)
 
 	// varying matches what differs between two runs of the same commands.
 	varying = []struct {

@@ -13,7 +13,7 @@ import (
 const chunkBytes = 256 << 10
 
 // spool keeps the bytes of a pipe in memory. A temporary file could leave the keys, which may be secrets, on a disk.
-// Fill the spool with Write, then look at it with ReadAt, and finally empty it with Read.
+// Fill the spool with Write, then check it with ReadAt, and finally empty it with Read.
 type spool struct {
 	limit  int64
 	size   int64

@@ -20,9 +20,9 @@ const (
 )
 
 // export returns the backup that a Writer makes of a scan.
-func export(t *testing.T, keys, marker string) string {
+func export(t *testing.T, prefix, keys, marker string) string {
 	var out strings.Builder
-	w := Writer{Out: &out}
+	w := Writer{Out: &out, Prefix: prefix}
 	for line := range strings.Lines(keys) {
 		require.NoError(t, w.WriteKey([]byte(line)))
 	}
@@ -31,7 +31,7 @@ func export(t *testing.T, keys, marker string) string {
 }
 
 func TestWriterAddsTheChecksum(t *testing.T) {
-	backup := export(t, scannedKeys, `{"index":12,"since":"3f2a61d0-12"}`)
+	backup := export(t, "", scannedKeys, `{"index":12,"since":"3f2a61d0-12"}`)
 
 	assert.Equal(t, checkedBackup, backup)
 }
@@ -88,10 +88,10 @@ func TestEditedBackupIsWholeWithoutTheFieldsThatItsErrorNames(t *testing.T) {
 		fields         []string
 	}{{
 		edited: strings.Replace(checkedBackup, `"ttl":60`, `"ttl":90`, 1),
-		advice: `remove "checksum" from its last line`,
+		advice: `jq -c 'del\(.checksum\)'`,
 		fields: []string{checksumField},
 	}, {
-		edited: strings.Replace(checkedBackup, `"lock"`, `"renamed"`, 1),
+		edited: strings.Replace(checkedBackup, `{"key":"binary","base64":"/wA=","index":7}`, "", 1),
 		advice: `remove "keyCount" and any "checksum" from its last line`,
 		fields: []string{`,"keyCount":3`, checksumField},
 	}, {
@@ -115,7 +115,7 @@ func TestEditedBackupIsWholeWithoutTheFieldsThatItsErrorNames(t *testing.T) {
 
 // A recovery takes its index from the clock, which may be wrong by centuries.
 func TestIndexThatNoFloatCanHoldMatchesItsChecksum(t *testing.T) {
-	backup := export(t, `{"key":"a","value":"1","index":9007199254740993}`+"\n", `{"index":9007199254740993,"since":"c-9007199254740993"}`)
+	backup := export(t, "", `{"key":"a","value":"1","index":9007199254740993}`+"\n", `{"index":9007199254740993,"since":"c-9007199254740993"}`)
 
 	c, err := readWhole(backup)
 

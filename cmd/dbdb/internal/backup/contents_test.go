@@ -25,10 +25,10 @@ func readWhole(text string) (*Contents, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := c.CheckWhole(); err != nil {
-		return nil, err
+	if c.Damage != nil {
+		return nil, c.Damage
 	}
-	return c, c.CheckUnchanged()
+	return c, c.CheckRestorable()
 }
 
 func TestWholeBackupsInEveryLayout(t *testing.T) {

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,7 +13,7 @@ import (
 	"dbdb/raft"
 )
 
-// This file decodes a line for the commands that do not pass it to a node. It rejects what a node would reject.
+// This file decodes a line without asking a node. It rejects what a node would reject.
 
 // Entry decodes the line. The index is 0 if the line has none.
 func (l Line) Entry() (kvstore.Entry, error) {
@@ -56,8 +57,9 @@ func (e RawEntry) value() (string, error) {
 	if e.Value != nil {
 		return "", errors.New(`use either "value" or "base64"`)
 	}
-	var binary []byte
-	if !bytes.HasPrefix(e.Base64, []byte(`"`)) || json.Unmarshal(e.Base64, &binary) != nil {
+	encoded, isString := unquote(e.Base64)
+	binary, err := base64.StdEncoding.Strict().DecodeString(encoded)
+	if !isString || err != nil {
 		return "", errors.New(`"base64" must be a string in base64`)
 	}
 	return string(binary), nil

@@ -19,7 +19,9 @@ const (
 
 // checkForeign rejects the exports of other stores, which would be stored still base64-encoded.
 func (o *object) checkForeign(inArray bool) error {
-	const advice = "this looks like the output of %s, which is base64-encoded. Convert it: jq '%s | %s' FILE | dbdb import"
+	// The command comes last, so that it can be pasted.
+	const advice = "this looks like the output of %s, which is base64-encoded. jq reads only UTF-8, so the file must have that encoding. " +
+		"Convert it: jq '%s | %s' FILE | dbdb import"
 	switch {
 	case o.isFromConsul(inArray):
 		return fmt.Errorf(advice, "consul kv export or Consul's HTTP API", eachObject, fromConsul)

@@ -55,10 +55,11 @@ type Reader struct {
 	fields fieldChecker
 	last   object // the last line; reusing it halves the garbage of a large file
 
-	hasKeys  bool
-	isExport bool    // a key had an index, which hand-written lists lack
-	markers  int     // how many markers were read
-	marker   *Marker // nil unless the last line was a marker that ends a backup
+	isExport   bool    // a key had an index, which hand-written lists lack
+	markers    int     // how many markers were read
+	marker     *Marker // nil unless the last line was a marker that ends a backup
+	part       part    // the keys since the last marker
+	mismatches []part  // the earlier parts that differ from their checksum
 }
 
 // NewReader returns a Reader, or an error if the input is not text.
@@ -84,16 +85,26 @@ func (r *Reader) Next() (Line, error) {
 		}
 		r.marker = nil
 		if !o.isMarker() {
-			r.hasKeys = true
 			r.isExport = r.isExport || o.Index != nil
 			return r.keyLine(o)
 		}
-		r.markers++
-		if !o.More {
-			r.marker = new(o.Marker)
-			r.marker.repeatedIndex = o.Index
-		}
+		r.addMarker(o)
 	}
+}
+
+// addMarker ends a part of the file.
+func (r *Reader) addMarker(o *object) {
+	r.markers++
+	if !o.More {
+		r.marker = new(o.Marker)
+		r.marker.repeatedIndex = o.Index
+	}
+	r.part.marker = o.Marker
+	r.part.markerLine = r.values.line
+	if r.part.isMismatch() {
+		r.mismatches = append(r.mismatches, r.part)
+	}
+	r.part = part{start: r.part.end, end: r.part.end}
 }
 
 // keyLine returns the last object as a Line, unless a part of that object would be ignored.
@@ -105,6 +116,9 @@ func (r *Reader) keyLine(o *object) (Line, error) {
 	if err := r.fields.checkLine(o, r.values.text); err != nil {
 		return Line{}, fmt.Errorf("line %d: %w", line.Number, err)
 	}
+	entry, _ := line.decode() // The caller, or the node that gets the line, reports an invalid entry.
+	r.part.checksum.addEntry(entry)
+	r.part.end++
 	return line, nil
 }
 
@@ -122,23 +136,13 @@ func (r *Reader) Marker() *Marker { return r.marker }
 // CheckNotEmpty returns an error if the input has neither a key nor a marker.
 func (r *Reader) CheckNotEmpty() error {
 	switch {
-	case r.hasKeys || r.markers > 0:
+	case r.part.end > 0 || r.markers > 0:
 		return nil
 	case r.values.line == 0:
 		return errors.New("the input is empty")
 	}
 	return errors.New(`every "key" is null`) // jq writes null for a misspelled field.
 }
-
-// CheckComplete returns an error if the input is an export that breaks off. A hand-written list needs no marker.
-func (r *Reader) CheckComplete() error {
-	if r.isExport && r.marker == nil {
-		return fmt.Errorf("the backup is incomplete: %w", errNoMarker)
-	}
-	return nil
-}
-
-var errNoMarker = errors.New("it lacks the last line that dbdb export prints")
 
 // object has the fields of every kind of line.
 type object struct {

@@ -61,11 +61,11 @@ func (r *restoration) read(in io.Reader) error {
 	if err != nil {
 		return err
 	}
-	if err := file.CheckWhole(); err != nil {
-		return fmt.Errorf("%w. To only copy its keys into a running cluster, use dbdb import", err)
+	if file.Damage != nil {
+		return file.Damage
 	}
-	if err := file.CheckUnchanged(); err != nil {
-		return err
+	if err := file.CheckRestorable(); err != nil {
+		return fmt.Errorf("%w. To only copy its keys into a running cluster, use dbdb import", err)
 	}
 	r.marker = *file.Marker()
 	r.store = kvstore.NewWith(file.Entries)
