@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -27,7 +28,7 @@ type manifest struct {
 	Prefix      *string      `json:"prefix"`
 	KeyCount    *looseNumber `json:"keyCount"`
 	KeyChecksum looseNumber  `json:"keyChecksum"` // the sum of keyHash, so the order of lines does not matter
-	// Checksum covers all that a restore uses. Backups of 1.14.0 and earlier have none.
+	// Checksum covers the keys with their values, indexes and TTLs, and "since". Backups of 1.14.0 and earlier have none.
 	Checksum *looseNumber `json:"checksum"`
 	Stale    bool         `json:"stale,omitempty"`
 	// Uncommitted is set if the keys come from a data directory, whose last entries may not be committed. The index
@@ -109,30 +110,23 @@ func (m Marker) CheckKeys(keys iter.Seq[string]) error {
 	return nil
 }
 
-var (
-	sincePattern       = regexp.MustCompile(`"since":\s*"(\w+-\d+)"`)
-	uncommittedPattern = regexp.MustCompile(`"uncommitted":\s*true`)
-	prefixPattern      = regexp.MustCompile(`"prefix":\s*("(?:\\.|[^"\\])*")`)
-)
+// objectStart matches the beginning of a JSON object. It cannot match inside a string, where quotes are escaped.
+var objectStart = regexp.MustCompile(`\{\s*"\w+"\s*:`)
 
-// PeekMarker searches the end of a file for the marker's fields Since, Prefix and Uncommitted. Since is "" if the file
-// has no marker.
-func PeekMarker(file io.ReaderAt, size int64) (m Marker, err error) {
+// PeekMarker returns the marker that ends a file, and reads only the file's end. Since is "" if there is no such marker.
+func PeekMarker(file io.ReaderAt, size int64) (Marker, error) {
 	tail, err := readTail(file, size)
-	if err != nil {
-		return m, err
+	starts := objectStart.FindAllIndex(tail, -1)
+	if err != nil || len(starts) == 0 {
+		return Marker{}, err
 	}
-	for _, match := range sincePattern.FindAllSubmatch(tail, -1) {
-		m.Since = string(match[1])
+	lastStart := starts[len(starts)-1][0]
+	text := bytes.TrimRight(tail[lastStart:], separators+"]")
+	var last object
+	if json.Unmarshal(text, &last) != nil || !last.isMarker() || last.More {
+		return Marker{}, nil
 	}
-	m.Uncommitted = uncommittedPattern.Match(tail)
-	if match := prefixPattern.FindSubmatch(tail); match != nil {
-		// Releases differ in which characters they escape, so only decoded prefixes can be compared.
-		if json.Unmarshal(match[1], &m.Prefix) != nil {
-			m.Prefix = new(string(match[1])) // A damaged prefix must not count as the empty prefix.
-		}
-	}
-	return m, nil
+	return last.Marker, nil
 }
 
 // readTail returns the end of a file as UTF-8, with enough text for a marker that has the longest prefix.

@@ -47,3 +47,26 @@ func TestMarkerIsFoundInEveryEncoding(t *testing.T) {
 		}
 	}
 }
+
+func TestMarkerIsFoundInEveryLayout(t *testing.T) {
+	const last = `{"index":9,"since":"c-9","prefix":"{\"a\":{"}`
+	for name, file := range map[string]string{
+		"export":  ada + last + "\n",
+		"jq .":    ada + strings.Replace(last, "{", "{\n  ", 1),
+		"jq -s .": "[" + ada + "," + last + "\n]\n",
+	} {
+		m, err := PeekMarker(strings.NewReader(file), int64(len(file)))
+
+		require.NoError(t, err)
+		assert.Equal(t, `{"a":{`, m.Scope(), name)
+	}
+}
+
+func TestMarkerCountsOnlyAtTheEndOfAFile(t *testing.T) {
+	for _, file := range []string{"", ada, marker + ada, marker + ada[:3], marker[:40], `{"index":9,"since":"c-9","more":true}`} {
+		m, err := PeekMarker(strings.NewReader(file), int64(len(file)))
+
+		require.NoError(t, err)
+		assert.Empty(t, m.Since, file)
+	}
+}

@@ -39,6 +39,7 @@ aside: give it an unused name.
      dbdb import differences.jsonl
 6. Set the other nodes' data aside. Start them with --join and the recovered
    node's HTTP address, in place of --bootstrap, or with a --peers that lists it.
+   If a backup job reuses file names, move its old files away.
 
 The manual explains each step. If a lost node returns, or a message names another
 cluster, read "Two clusters" in the manual's recovery.md (in cmd/dbdb/docs,
@@ -132,4 +133,5 @@ const nextSteps = `Keep the lost nodes from starting again. These steps of "dbdb
 4. Start %[1]s with its usual command line.
 5. Compare it with your last backup and with each other node's data, and import the writes that it lacks.
 6. Set the other nodes' data aside, and start them with --join and the HTTP address of %[1]s, in place of --bootstrap.
+   If a backup job reuses file names, move its old files away, because an export replaces only its own cluster's backup.
 `

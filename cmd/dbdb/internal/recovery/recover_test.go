@@ -42,6 +42,7 @@ Keep the lost nodes from starting again\. These steps of "dbdb help recover" rem
 4\. Start node1 with its usual command line\.
 5\. Compare it .*
 6\. Set the other nodes' data aside, and start them with --join and the HTTP address of node1, .*
+   If a backup job reuses file names, move its old files away, .*
 `, stdout)
 
 		node1.Start("--bootstrap").AwaitReady()
