@@ -117,8 +117,9 @@ func TestImportStoresNothingOfABackupWithAValueThatANodeRejects(t *testing.T) {
 		damaged := strings.Replace(n.ok("export"), "/w==", "/x==", 1)
 		n.ok("del", "a")
 
-		n.pipeExits(exitFailure, damaged, "import")
+		stderr := n.pipeExits(exitFailure, damaged, "import")
 
+		assert.Regexp(t, `line 2: "base64" must be .*\nNothing was stored`, stderr)
 		assert.Equal(t, "b", n.keys())
 	})
 }

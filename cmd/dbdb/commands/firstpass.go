@@ -59,9 +59,12 @@ func (i *importer) backupInFile(file *os.File) (io.ReaderAt, error) {
 	return nil, nil
 }
 
+// availableMemory is a variable so that tests can lower it.
+var availableMemory = limits.Memory
+
 // pipeLimit returns how many bytes of a pipe an import may hold. The import may share a container with a node, which
-// needs the rest of the memory. pipeLimit is a variable so that tests can lower it.
-var pipeLimit = func() int64 { return min(4<<30, limits.Memory()/4) }
+// needs the rest of the memory.
+func pipeLimit() int64 { return min(4<<30, availableMemory()/4) }
 
 // holdBackup reads a pipe into memory if it needs a first pass. Otherwise whole is nil. In both cases, all has every
 // byte of the pipe.
