@@ -62,7 +62,7 @@ func (r *restoration) read(in io.Reader) error {
 		return err
 	}
 	if file.Damage != nil {
-		return file.Damage
+		return fmt.Errorf("%w. To salvage its keys, start a new cluster, and give the backup to dbdb diff", file.Damage)
 	}
 	if err := file.CheckRestorable(); err != nil {
 		return fmt.Errorf("%w. To only copy its keys into a running cluster, use dbdb import", err)
