@@ -87,6 +87,20 @@ func TestGetLargeMultibyteValue(t *testing.T) {
 	})
 }
 
+func TestOnlyASmallGetHasAContentLength(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t)
+		n.put("small", strings.Repeat("v", 16<<10-len(`{"data":""}`+"\n")))
+		n.put("large", strings.Repeat("v", 64<<10))
+
+		small := send(n, "GET", "/get?key=small", "")
+		large := send(n, "GET", "/get?key=large", "")
+
+		assert.Equal(t, strconv.Itoa(16<<10), small.Header().Get("Content-Length"))
+		assert.NotContains(t, large.Header(), "Content-Length", "the node would have to encode the value twice")
+	})
+}
+
 func TestOnlyStaleReadsWorkWithoutQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := startWithoutQuorum(t)
