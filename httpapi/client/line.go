@@ -2,7 +2,9 @@ package client
 
 import (
 	"bytes"
+	"encoding/base64"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"strconv"
 	"time"
 )
@@ -26,42 +28,61 @@ func (l line) entry() Entry {
 
 // parseLine decodes a line, including its newline.
 //
-// It parses the most common lines by hand: markers, and ASCII entries without escapes or a TTL. Even with one
-// decoder for the whole response, encoding/json/v2 would add a third to the client's CPU time for a List of
-// 5,000 values of 100 bytes, and nearly double it for values of 16 bytes.
+// It splits the most common lines at the names of their fields, which cannot occur inside a JSON string. A JSON decoder
+// would read each value several times, and would more than double the client's CPU time for a List.
 func parseLine(text []byte) (l line, ok bool) {
-	key, rest := cutPlainField(text, `{"key":"`)
-	value, rest := cutPlainField(rest, `,"value":"`)
-	if index, rest := cutNumber(rest, `,"index":`); string(rest) == "}\n" {
-		return line{Key: string(key), Value: string(value), Index: index}, true
+	if l, ok := splitEntry(text); ok {
+		return l, true
 	}
-	index, rest := cutNumber(text, `{"index":`)
-	if since, rest := cutPlainField(rest, `,"since":"`); string(rest) == "}\n" {
-		return line{Index: index, Since: string(since)}, true
+	if l, ok := splitMarker(text); ok {
+		return l, true
 	}
 	var decoded line // Decoding into l would move l to the heap, even on the fast paths above.
 	err := json.Unmarshal(text, &decoded)
 	return decoded, err == nil
 }
 
-// cutNumber parses a positive number after a prefix. On failure, rest is nil.
-func cutNumber(text []byte, prefix string) (n uint64, rest []byte) {
-	text, found := bytes.CutPrefix(text, []byte(prefix))
-	if end := bytes.IndexAny(text, ",}"); found && end > 0 && text[0] != '0' {
-		if n, err := strconv.ParseUint(string(text[:end]), 10, 64); err == nil {
-			return n, text[end:]
-		}
+// splitEntry decodes {"key":"a","value":"1","index":8}, or the same line with "base64" in the place of "value".
+func splitEntry(text []byte) (_ line, ok bool) {
+	rest, hasStart := bytes.CutPrefix(text, []byte(`{"key":`))
+	rest, hasEnd := bytes.CutSuffix(rest, []byte("}\n"))
+	rest, digits, _ := bytes.CutLast(rest, []byte(`,"index":`))
+	index, isIndex := parseIndex(digits)
+	if !hasStart || !hasEnd || !isIndex {
+		return line{}, false
 	}
-	return 0, nil
+	quotedKey, quotedValue, isText := bytes.Cut(rest, []byte(`,"value":`))
+	if !isText {
+		quotedKey, quotedValue, _ = bytes.Cut(rest, []byte(`,"base64":`))
+	}
+	key, isKey := unquote(quotedKey)
+	value, isValue := unquote(quotedValue)
+	if isText {
+		return line{Key: key, Value: value, Index: index}, isKey && isValue
+	}
+	binary, err := base64.StdEncoding.DecodeString(value)
+	return line{Key: key, Base64: binary, Index: index}, isKey && isValue && err == nil
 }
 
-// cutPlainField parses an unescaped ASCII string between a prefix and a quote. On failure, rest is nil.
-func cutPlainField(text []byte, prefix string) (field, rest []byte) {
-	text, found := bytes.CutPrefix(text, []byte(prefix))
-	for k := 0; found && k < len(text) && text[k] >= ' ' && text[k] <= '~' && text[k] != '\\'; k++ {
-		if text[k] == '"' {
-			return text[:k], text[k+1:]
-		}
-	}
-	return nil, nil
+// splitMarker decodes {"index":8,"since":"3f2a61d0-8"}.
+func splitMarker(text []byte) (_ line, ok bool) {
+	rest, hasStart := bytes.CutPrefix(text, []byte(`{"index":`))
+	rest, hasEnd := bytes.CutSuffix(rest, []byte("}\n"))
+	digits, quoted, _ := bytes.Cut(rest, []byte(`,"since":`))
+	index, isIndex := parseIndex(digits)
+	since, isString := unquote(quoted)
+	return line{Index: index, Since: since}, hasStart && hasEnd && isIndex && isString
+}
+
+// parseIndex parses a positive number. JSON allows no leading zero.
+func parseIndex(digits []byte) (index uint64, ok bool) {
+	index, err := strconv.ParseUint(string(digits), 10, 64)
+	return index, err == nil && digits[0] != '0'
+}
+
+// unquote decodes a JSON string.
+func unquote(quoted []byte) (text string, ok bool) {
+	var buf [1 << 10]byte // A short string is decoded on the stack.
+	unquoted, err := jsontext.AppendUnquote(buf[:0], quoted)
+	return string(unquoted), err == nil
 }
