@@ -1,13 +1,11 @@
 package backup
 
 import (
-	"bytes"
 	"encoding/base64"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
-	"regexp"
-	"strings"
 
 	"dbdb/kvstore"
 	"dbdb/raft"
@@ -15,23 +13,23 @@ import (
 
 // This file decodes a line without asking a node. It rejects what a node would reject.
 
-// Entry decodes the line. The index is 0 if the line has none.
+// Entry returns the decoded line. The index is 0 if the line has none.
 func (l Line) Entry() (kvstore.Entry, error) {
-	e, err := l.decode()
-	if err != nil {
-		return e, fmt.Errorf("line %d: %w", l.Number, err)
+	if l.entryErr != nil {
+		return l.entry, fmt.Errorf("line %d: %w", l.Number, l.entryErr)
 	}
-	return e, nil
+	return l.entry, nil
 }
 
 func (l Line) decode() (e kvstore.Entry, err error) {
-	e = kvstore.Entry{Key: l.Key, Index: raft.Index(l.index)}
-	e.Value, err = l.Raw.value()
+	e.Index = raft.Index(l.index)
+	e.Key, err = unquote("key", l.Raw.Key)
 	if err != nil {
 		return e, err
 	}
-	if isAltered(l.Raw.Key, e.Key) || isAltered(l.Raw.Value, e.Value) {
-		return e, errors.New(`a \u escape is half of a surrogate pair`)
+	e.Value, err = l.Raw.value()
+	if err != nil {
+		return e, err
 	}
 	if l.HasTTL() {
 		var seconds looseNumber
@@ -48,41 +46,30 @@ func (l Line) decode() (e kvstore.Entry, err error) {
 // value decodes the value, which is either text or base64.
 func (e RawEntry) value() (string, error) {
 	if e.Base64 == nil {
-		text, isString := unquote(e.Value)
-		if !isString {
-			return "", errors.New(`"value" must be a JSON string`)
-		}
-		return text, nil
+		return unquote("value", e.Value)
 	}
 	if e.Value != nil {
 		return "", errors.New(`use either "value" or "base64"`)
 	}
-	encoded, isString := unquote(e.Base64)
+	encoded, quoteErr := unquote("base64", e.Base64)
 	binary, err := base64.StdEncoding.Strict().DecodeString(encoded)
-	if !isString || err != nil {
+	if quoteErr != nil || err != nil {
 		return "", errors.New(`"base64" must be a string in base64`)
 	}
 	return string(binary), nil
 }
 
-// unquote decodes a valid JSON value if it is a string. Most strings have no escapes, and need no decoder.
-func unquote(quoted json.RawMessage) (text string, isString bool) {
-	if len(quoted) < len(`""`) || quoted[0] != '"' {
-		return "", false
-	}
-	if !bytes.Contains(quoted, []byte(`\`)) {
-		return string(quoted[1 : len(quoted)-1]), true
-	}
-	var decoded string
-	err := json.Unmarshal(quoted, &decoded)
-	return decoded, err == nil
-}
+func isString(value json.RawMessage) bool { return value.Kind() == jsontext.KindString }
 
-// replacementPattern matches the replacement character U+FFFD, with or without an escape.
-var replacementPattern = regexp.MustCompile(`(?i)\x{fffd}|\\ufffd`)
-
-// isAltered reports whether encoding/json has put a replacement character in the place of a malformed escape.
-func isAltered(quoted json.RawMessage, text string) bool {
-	replacements := strings.Count(text, "\ufffd")
-	return quoted != nil && replacements > 0 && replacements > len(replacementPattern.FindAll(quoted, -1))
+// unquote decodes the string in a field of a valid JSON object.
+func unquote(field string, quoted json.RawMessage) (string, error) {
+	if !isString(quoted) {
+		return "", fmt.Errorf("%q must be a JSON string", field)
+	}
+	var buf [1 << 10]byte // A short string is decoded on the stack.
+	text, err := jsontext.AppendUnquote(buf[:0], quoted)
+	if err != nil {
+		return string(text), errors.New(`a \u escape is half of a surrogate pair`)
+	}
+	return string(text), nil
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"unicode/utf8"
+
+	"dbdb/kvstore"
 )
 
 // This file reads a backup, or a hand-written list, one key at a time.
@@ -20,6 +22,9 @@ type Line struct {
 
 	index looseNumber
 	ttl   json.RawMessage
+
+	entry    kvstore.Entry
+	entryErr error
 }
 
 // HasTTL reports whether the key expires. In the dumps of other stores, -1 means no TTL.
@@ -116,8 +121,7 @@ func (r *Reader) keyLine(o *object) (Line, error) {
 	if err := r.fields.checkLine(o, r.values.text); err != nil {
 		return Line{}, fmt.Errorf("line %d: %w", line.Number, err)
 	}
-	entry, _ := line.decode() // The caller, or the node that gets the line, reports an invalid entry.
-	r.part.checksum.addEntry(entry)
+	r.part.checksum.addEntry(line.entry)
 	r.part.end++
 	return line, nil
 }
@@ -187,14 +191,14 @@ func (o *object) line(number int) (Line, error) {
 			return Line{}, err
 		}
 	}
-	key, isString := unquote(o.Key)
-	if !isString || !l.Raw.hasValue() {
+	if !isString(o.Key) || !l.Raw.hasValue() {
 		return Line{}, errNoKey(number)
 	}
-	l.Key = key
 	if !utf8.Valid(l.Raw.Key) || !utf8.Valid(l.Raw.Value) {
 		return Line{}, fmt.Errorf("line %d is not UTF-8: save the file as UTF-8", number)
 	}
+	l.entry, l.entryErr = l.decode() // The caller, or the node that gets the line, reports an invalid entry.
+	l.Key = l.entry.Key
 	return l, nil
 }
 

@@ -37,7 +37,7 @@ func TestLargestLineOfADiffIsRead(t *testing.T) {
 	r, err := newValueReader(strings.NewReader(line))
 	require.NoError(t, err)
 
-	err = r.next(new(struct{}))
+	err = r.next(new(object))
 
 	assert.NoError(t, err)
 }
@@ -49,7 +49,7 @@ func TestBlankLinesAreCountedButNotKept(t *testing.T) {
 	require.NoError(t, err)
 
 	for range 2 {
-		require.NoError(t, r.next(new(struct{})))
+		require.NoError(t, r.next(new(object)))
 	}
 
 	assert.Equal(t, blankLines+1, r.line)
