@@ -5,24 +5,28 @@ import (
 	"bytes"
 	"crypto/rand"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
+	"net/http/httputil"
 	"strconv"
 	"time"
 )
 
 // httpConn sends requests to dbdb's HTTP API. It writes them by hand and reads only what is
-// checked, because the load shares the cores with the servers.
+// checked, because the load shares the cores with the servers. It does escape and unescape every value,
+// because skipping that work would favor JSON over gRPC.
 type httpConn struct {
 	addr    string
 	timeout time.Duration
 	tcp     net.Conn // nil before the first request and after an error
 	in      *bufio.Reader
-	out     []byte
-	body    []byte
+	out     []byte       // the request
+	scratch []byte       // the body of a request, or an unescaped value
+	body    bytes.Buffer // of the response
 
 	keyed    bool   // writes have an idempotency key
 	position []byte // from the last response
@@ -43,8 +47,14 @@ func dialKeyed(addr string, n int, timeout time.Duration) ([]conn, error) {
 	return conns, err
 }
 
-func (c *httpConn) set(key, value string) error {
-	const format = `{"op":"set","key":"","value":""}`
+func (c *httpConn) set(key, value string) (err error) {
+	c.scratch = append(append(c.scratch[:0], `{"op":"set","key":"`...), key...)
+	c.scratch = append(c.scratch, `","value":`...)
+	if c.scratch, err = jsontext.AppendQuote(c.scratch, value); err != nil {
+		return err
+	}
+	c.scratch = append(c.scratch, '}')
+
 	c.out = append(c.out[:0], "POST /apply HTTP/1.1\r\nHost: localhost"...)
 	if c.keyed {
 		c.out = append(append(c.out, "\r\nIdempotency-Key: "...), rand.Text()...)
@@ -53,27 +63,21 @@ func (c *httpConn) set(key, value string) error {
 		c.out = append(append(c.out, "\r\nDbdb-Position: "...), c.position...)
 	}
 	c.out = append(c.out, "\r\nContent-Length: "...)
-	c.out = strconv.AppendInt(c.out, int64(len(format)+len(key)+len(value)), 10)
-	c.out = append(append(c.out, "\r\n\r\n{\"op\":\"set\",\"key\":\""...), key...)
-	c.out = append(append(c.out, `","value":"`...), value...)
-	c.out = append(c.out, `"}`...)
+	c.out = strconv.AppendInt(c.out, int64(len(c.scratch)), 10)
+	c.out = append(append(c.out, "\r\n\r\n"...), c.scratch...)
 	status, _, err := c.do()
 	switch {
 	case err != nil:
 		return err
 	case status == http.StatusServiceUnavailable || status == http.StatusTooManyRequests:
-		return fmt.Errorf("%w: %s", errNotDone, bytes.TrimSpace(c.body))
+		return fmt.Errorf("%w: %s", errNotDone, bytes.TrimSpace(c.body.Bytes()))
 	case status != http.StatusOK:
-		return fmt.Errorf("status %d: %s", status, bytes.TrimSpace(c.body))
+		return fmt.Errorf("status %d: %s", status, bytes.TrimSpace(c.body.Bytes()))
 	case c.keyed && c.position == nil:
 		return errors.New("the idempotency key was ignored")
 	}
 	return nil
 }
-
-// decodeFromBytes is the size from which get decodes a response with encoding/json, as users do.
-// Decoding is most of the cost of a large read, so skipping it would favor JSON over gRPC.
-const decodeFromBytes = 1024
 
 func (c *httpConn) get(key string) (value string, found bool, err error) {
 	c.out = append(append(c.out[:0], "GET /get?key="...), key...)
@@ -82,17 +86,13 @@ func (c *httpConn) get(key string) (value string, found bool, err error) {
 	if err != nil {
 		return "", false, err
 	}
-	if status == http.StatusOK && len(c.body) >= decodeFromBytes {
-		var response struct{ Data string }
-		err := json.Unmarshal(c.body, &response)
-		return response.Data, found, err
-	}
-	rest, begins := bytes.CutPrefix(c.body, []byte(`{"data":"`))
-	data, ends := bytes.CutSuffix(rest, []byte("\"}\n"))
+	rest, begins := bytes.CutPrefix(c.body.Bytes(), []byte(`{"data":`))
+	quoted, ends := bytes.CutSuffix(rest, []byte("}\n"))
 	if status != http.StatusOK || !begins || !ends {
-		return "", false, fmt.Errorf("status %d: %s", status, bytes.TrimSpace(c.body))
+		return "", false, fmt.Errorf("status %d: %.200s", status, bytes.TrimSpace(c.body.Bytes()))
 	}
-	return string(data), found, nil
+	c.scratch, err = jsontext.AppendUnquote(c.scratch[:0], quoted)
+	return string(c.scratch), found, err
 }
 
 // do sends c.out and reads the answer; its body is in c.body. After an error it closes the
@@ -119,7 +119,7 @@ func (c *httpConn) do() (status int, found bool, err error) {
 }
 
 func (c *httpConn) readAnswer() (status int, found bool, err error) {
-	length, found := -1, true
+	length, chunked, found := -1, false, true
 	for first := true; ; first = false {
 		line, err := c.in.ReadSlice('\n')
 		if err != nil {
@@ -130,6 +130,8 @@ func (c *httpConn) readAnswer() (status int, found bool, err error) {
 			status, err = strconv.Atoi(string(code[:min(3, len(code))]))
 		} else if digits, ok := bytes.CutPrefix(line, []byte("Content-Length: ")); ok {
 			length, err = strconv.Atoi(string(bytes.TrimSpace(digits)))
+		} else if bytes.HasPrefix(line, []byte("Transfer-Encoding: chunked")) {
+			chunked = true
 		} else if bytes.HasPrefix(line, []byte("Dbdb-Found: false")) {
 			found = false
 		} else if position, ok := bytes.CutPrefix(line, []byte("Dbdb-Position: ")); ok {
@@ -140,13 +142,26 @@ func (c *httpConn) readAnswer() (status int, found bool, err error) {
 			return 0, false, err
 		case len(line) > len("\r\n"):
 			continue
+		case chunked:
+			return status, found, c.readChunks()
 		case length < 0:
 			return 0, false, errors.New("the answer has no length")
 		}
-		c.body = append(c.body[:0], make([]byte, length)...)
-		_, err = io.ReadFull(c.in, c.body)
+		c.body.Reset()
+		_, err = io.CopyN(&c.body, c.in, int64(length))
 		return status, found, err
 	}
+}
+
+// readChunks reads a chunked body into c.body.
+func (c *httpConn) readChunks() error {
+	c.body.Reset()
+	if _, err := c.body.ReadFrom(httputil.NewChunkedReader(c.in)); err != nil {
+		return err
+	}
+	// The chunked reader leaves the empty line that ends a response without trailers.
+	_, err := c.in.Discard(len("\r\n"))
+	return err
 }
 
 func (c *httpConn) close() {

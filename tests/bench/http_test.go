@@ -37,11 +37,20 @@ func TestGetTellsAnEmptyValueFromAMissingKey(t *testing.T) {
 	}
 }
 
-func TestGetDecodesALargeValue(t *testing.T) {
-	padding := strings.Repeat("x", decodeFromBytes)
-	value, _, err := dialFake(t, 200, "true", `{"data":"\t`+padding+"\"}\n").get("x")
+func TestGetUnescapesTheValue(t *testing.T) {
+	value, _, err := dialFake(t, 200, "true", `{"data":"\"Zoë\"\n"}`+"\n").get("x")
 	require.NoError(t, err)
-	assert.Equal(t, "\t"+padding, value)
+	assert.Equal(t, "\"Zoë\"\n", value)
+}
+
+func TestConnectionReadsOneChunkedResponseAfterAnother(t *testing.T) {
+	large := strings.Repeat("x", 100_000) // net/http sends a body of this size in chunks.
+	c := dialFake(t, 200, "true", `{"data":"`+large+"\"}\n")
+	for range 2 {
+		value, _, err := c.get("x")
+		require.NoError(t, err)
+		assert.Equal(t, large, value)
+	}
 }
 
 // Another write may follow one that was certainly not done.

@@ -27,21 +27,40 @@ func newKeys(n, valueBytes int) keys { return keys{valueBytes, make([]writes, n)
 
 func keyName(k int) string { return fmt.Sprintf("key%08d", k) }
 
-const (
-	defaultValueBytes = 100
-	filler            = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-" // no escapes in JSON
-)
+const defaultValueBytes = 100
 
-// value is what a write puts under a key: the key, the number of the write, and bytes that
-// depend on both.
+// value is what a write puts under a key: a JSON document of exactly valueBytes bytes. It holds the key, the number of
+// the write, and as many users as fit, whose tokens depend on both numbers. Like the documents that people store, it has
+// quotes, newlines and accents throughout, so a store that sends it in a JSON string must escape it.
+//
+//	{"key":7,"write":2,"users":[
+//	{"name":"Zoë","token":"pqrstuvwxyzABCDEFGHIJKLMNOPQRSTU"},
+//	{"name":"Zoë","token":"lmnopq"}]}
 func value(k int, write uint32, valueBytes int) string {
-	b := make([]byte, 0, valueBytes+len(filler))
-	b = append(strconv.AppendInt(b, int64(k), 10), ' ')
-	b = append(strconv.AppendUint(b, uint64(write), 10), ' ')
-	for at := (k*7 + int(write)) % len(filler); len(b) < valueBytes; at = 0 {
-		b = append(b, filler[at:]...)
+	const (
+		beginUser   = "\n" + `{"name":"Zoë","token":"`
+		endUser     = `"},`
+		endDocument = `"}]}`
+		tokenBytes  = 32
+		alphabet    = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
+	)
+	var b strings.Builder
+	b.Grow(valueBytes)
+	b.WriteString(`{"key":` + strconv.Itoa(k) + `,"write":` + strconv.Itoa(int(write)) + `,"users":[`)
+	for {
+		b.WriteString(beginUser)
+		start := (k*7 + int(write) + b.Len()) % len(alphabet)
+		letters := (alphabet + alphabet)[start:]
+		room := valueBytes - b.Len() - len(endDocument)
+		if room < tokenBytes+len(endUser)+len(beginUser) {
+			// No other user fits, so this token fills the document.
+			b.WriteString(letters[:room])
+			b.WriteString(endDocument)
+			return b.String()
+		}
+		b.WriteString(letters[:tokenBytes])
+		b.WriteString(endUser)
 	}
-	return string(b[:valueBytes])
 }
 
 // wrongAnswer is an answer that no correct store gives.
@@ -59,8 +78,8 @@ func (ks keys) check(k int, answer string, found bool, acked, sent uint32) error
 		}
 		return nil
 	}
-	_, rest, _ := strings.Cut(answer, " ")
-	digits, _, _ := strings.Cut(rest, " ")
+	_, rest, _ := strings.Cut(answer, `"write":`)
+	digits, _, _ := strings.Cut(rest, ",")
 	write, err := strconv.ParseUint(digits, 10, 32)
 	switch {
 	case err != nil || write == 0 || write > uint64(sent) || answer != value(k, uint32(write), ks.valueBytes):

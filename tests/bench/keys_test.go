@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json/jsontext"
 	"errors"
 	"strings"
 	"sync"
@@ -16,6 +17,16 @@ func kind(err error) string {
 	return w.kind
 }
 
+func TestValueIsAJSONDocumentOfTheGivenSize(t *testing.T) {
+	for size := defaultValueBytes; size <= 400; size++ {
+		document := value(499_999, 12_345, size)
+		require.Len(t, document, size)
+		require.True(t, jsontext.Value(document).IsValid(), document) // IsValid also rejects invalid UTF-8.
+		require.Contains(t, document, "\n")
+		require.Contains(t, document, "ë")
+	}
+}
+
 func TestCheckFindsWrongAnswers(t *testing.T) {
 	const key, acked, sent = 1, 2, 3
 	for answer, want := range map[string]string{
@@ -25,9 +36,9 @@ func TestCheckFindsWrongAnswers(t *testing.T) {
 		value(key, 4, defaultValueBytes): "invented",
 		value(0, 2, defaultValueBytes):   "invented",
 		"":                               "invented",
-		"1 2 ":                           "invented",
-		"1 -2 ":                          "invented",
-		strings.Replace(value(key, 2, defaultValueBytes), "Z", "z", 1): "invented",
+		`{"key":1,"write":2,`:            "invented",
+		`{"key":1,"write":-2,`:           "invented",
+		strings.Replace(value(key, 2, defaultValueBytes), "ë", "e", 1): "invented",
 		value(key, 2, defaultValueBytes) + "x":                         "invented",
 	} {
 		assert.Equal(t, want, kind(newKeys(0, defaultValueBytes).check(key, answer, true, acked, sent)), "%q", answer)
