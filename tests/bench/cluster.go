@@ -227,36 +227,47 @@ func cpuTime(pid int) (time.Duration, error) {
 
 // residentMemory is the mean over all servers, in MiB.
 func (c *cluster) residentMemory() (float64, error) {
-	all, err := c.memory("VmRSS:")
-	sum := 0.0
-	for _, size := range all {
-		sum += size
-	}
-	return sum / float64(len(c.nodes)), err
+	kib, err := c.procField("status", "VmRSS:")
+	return mean(kib) / 1024, err
 }
 
 // peakMemory is the most that any server has had resident, in MiB.
 func (c *cluster) peakMemory() (float64, error) {
-	all, err := c.memory("VmHWM:")
+	kib, err := c.procField("status", "VmHWM:")
 	if err != nil {
 		return 0, err
 	}
-	return slices.Max(all), nil
+	return slices.Max(kib) / 1024, nil
 }
 
-// memory returns a field of each server's /proc/PID/status, in MiB.
-func (c *cluster) memory(field string) (all []float64, _ error) {
+// bytesWritten is what a server has written to disk since its start, as the mean over all servers. The kernel counts
+// whole pages, so a page that is synced twice counts twice.
+func (c *cluster) bytesWritten() (float64, error) {
+	written, err := c.procField("io", "write_bytes:")
+	return mean(written), err
+}
+
+// procField returns the number after a field's name in a file of each server's /proc/PID.
+func (c *cluster) procField(file, field string) (all []float64, _ error) {
 	for _, n := range c.nodes {
-		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.process.Pid))
+		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", n.process.Pid, file))
 		if err != nil {
 			return nil, err
 		}
 		_, rest, _ := strings.Cut(string(text), field)
-		var kib float64
-		if _, err := fmt.Sscan(rest, &kib); err != nil {
+		var number float64
+		if _, err := fmt.Sscan(rest, &number); err != nil {
 			return nil, err
 		}
-		all = append(all, kib/1024)
+		all = append(all, number)
 	}
 	return all, nil
+}
+
+func mean(values []float64) float64 {
+	sum := 0.0
+	for _, v := range values {
+		sum += v
+	}
+	return sum / float64(len(values))
 }
