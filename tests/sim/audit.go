@@ -19,10 +19,9 @@ import (
 
 // Contradiction is an event whose sentence the server's state contradicts.
 type Contradiction struct {
-	Event  int      // the number of the event among those that were shown, from 1
-	Text   string   // the true text, which replaces that of the event
-	Fault  string   // a sentence about what is wrong, or "" if the failure may have interrupted the server
-	Places []string // the keys of the code that made the claim (see Places)
+	Event int    // the number of the event among those that were shown, from 1
+	Text  string // the true text, which replaces that of the event
+	Fault string // a sentence about what is wrong, or "" if the failure may have interrupted the server
 
 	claimed string // the event's own text
 }
@@ -51,7 +50,6 @@ type attempt struct {
 	action  string // such as "send n2 its RequestVote"
 	text    string // the text of its event
 	preface string // precedes the text if a failure has prevented the action
-	builder string // the key of the code that built it (see Places)
 	truth   string // how the server's state differs from the text, or ""
 }
 
@@ -98,7 +96,6 @@ func (a *auditor) endStep(n *node) {
 			Event:   c.event,
 			Text:    c.truth,
 			Fault:   fmt.Sprintf(format, c.server.id, c.truth, c.rule.Rule),
-			Places:  []string{placeOfClaim(c.rule.Rule)},
 			claimed: TransitionText(c.rule),
 		})
 	}
@@ -114,16 +111,13 @@ func (a *auditor) endFlush(n *node) {
 }
 
 // begin notes an attempt that a server has built at or after one of its moments. refute returns how a
-// state contradicts the attempt and who has built the wrong field, or two empty strings.
-func (a *auditor) begin(try attempt, since int, refute func(*memory) (truth, builder string)) {
+// state contradicts the attempt, or "".
+func (a *auditor) begin(try attempt, since int, refute func(*memory) string) {
 	a.observe(try.server)
 	moments := a.moments[try.server][since:]
-	isTrue := func(m *memory) bool {
-		truth, _ := refute(m)
-		return truth == ""
-	}
+	isTrue := func(m *memory) bool { return refute(m) == "" }
 	if len(moments) > 0 && !slices.ContainsFunc(moments, isTrue) {
-		try.truth, try.builder = refute(moments[len(moments)-1])
+		try.truth = refute(moments[len(moments)-1])
 	}
 	a.attempt = &try
 }
@@ -143,7 +137,6 @@ func (a *auditor) endAttempt() {
 		Event:   a.shown,
 		Text:    fmt.Sprintf("%s%s, BUT %s %s", try.preface, try.text, try.server.id, try.truth),
 		Fault:   fmt.Sprintf(format, try.server.id, try.action, try.text, try.truth),
-		Places:  []string{try.builder},
 		claimed: try.preface + try.text,
 	})
 }
@@ -190,7 +183,7 @@ func auditRequest[A any](from *node, to raft.NodeID, args A) {
 	if m.Label == "RequestVote" || m.Label == "InstallSnapshot" { // These requests wait for the disk.
 		since = 0
 	}
-	a.begin(attemptToSend(m), since, func(state *memory) (string, string) { return truthOfRequest(args, state) })
+	a.begin(attemptToSend(m), since, func(state *memory) string { return truthOfRequest(args, state) })
 }
 
 // auditReply wraps the function that checks and sends the reply to a request that has just arrived.
@@ -202,7 +195,7 @@ func auditReply[A, R any](from, to *node, args A, send func(R)) func(R) {
 	since := len(a.moments[from])
 	return func(reply R) {
 		m := describeReply(from, to, args, reply)
-		a.begin(attemptToSend(m), since, func(state *memory) (string, string) { return truthOfReply(args, reply, state) })
+		a.begin(attemptToSend(m), since, func(state *memory) string { return truthOfReply(args, reply, state) })
 		send(reply)
 	}
 }
@@ -218,7 +211,5 @@ func (a *auditor) auditSnapshot(n *node, snap raft.Snapshot) {
 	}
 	text := fmt.Sprintf("last entry %s, %s", indexAtTerm(snap.Index, snap.Term), membersText(snap.Configuration))
 	try := attempt{server: n, action: "take a snapshot", text: text}
-	a.begin(try, len(a.moments[n]), func(state *memory) (string, string) {
-		return state.unlessHas(snap.Index, snap.Term), placeOfSnapshot
-	})
+	a.begin(try, len(a.moments[n]), func(state *memory) string { return state.unlessHas(snap.Index, snap.Term) })
 }

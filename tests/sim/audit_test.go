@@ -43,7 +43,7 @@ func TestAuditCorrectsARuleThatWasNotFollowed(t *testing.T) {
 	assert.Equal(t, "still leads", s.Contradictions()[0].Text)
 }
 
-func TestAuditNamesTheBuilderOfAFalseMessage(t *testing.T) {
+func TestAuditCorrectsAFalseMessage(t *testing.T) {
 	s, leader := auditedLeader(t)
 	heartbeat := raft.AppendEntriesArgs{Term: 2, LeaderID: leader.id, PrevLogIndex: 2, PrevLogTerm: 1, LeaderCommit: 2}
 
@@ -51,7 +51,6 @@ func TestAuditNamesTheBuilderOfAFalseMessage(t *testing.T) {
 
 	require.Len(t, s.Contradictions(), 1)
 	assert.Equal(t, "term 2, prev 2@1, commit 2, BUT n1 has the entry 2@2", s.Contradictions()[0].Text)
-	assert.Equal(t, []string{placeOfHeartbeat}, s.Contradictions()[0].Places)
 }
 
 func TestLogsShowTheServerAndNotTheCheckersView(t *testing.T) {

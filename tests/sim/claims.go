@@ -47,14 +47,6 @@ func truthOfRule(n *node, e raft.Event, m *memory) string {
 	return cmp.Or(truthOfRole(e, m), truthOfLog(e, m), truthOfMembers(e, m), truthOfFollower(n, e, m))
 }
 
-// placeOfClaim returns the key of the code that is responsible if the claim of a rule is false (see Places).
-func placeOfClaim(rule raft.Rule) string {
-	if rule == raft.RuleVoteRefused || rule == raft.RulePreVoteRefused {
-		return PlaceOfLogComparison // Of a refusal, truthOfRefusal tests only the comparison of the logs.
-	}
-	return string(rule)
-}
-
 // truthOfRole tests the rules that change a server's term, role or vote, or that depend on them.
 func truthOfRole(e raft.Event, m *memory) string {
 	switch e.Rule {
@@ -160,18 +152,18 @@ func truthOfFollower(n *node, e raft.Event, m *memory) string {
 	)
 }
 
-// truthOfRequest tests a request against its sender's state. builder is the key of the code that built it.
-func truthOfRequest(args any, m *memory) (truth, builder string) {
+// truthOfRequest tests a request against its sender's state.
+func truthOfRequest(args any, m *memory) (truth string) {
 	switch a := args.(type) {
 	case raft.RequestVoteArgs:
 		if a.PreVote && a.Term != m.Term+1 {
-			return fmt.Sprintf("would campaign in term %d", m.Term+1), placeOfPreVoteTerm
+			return fmt.Sprintf("would campaign in term %d", m.Term+1)
 		}
 		if !a.PreVote && a.Term != m.Term {
-			return m.unlessInTerm(a.Term), placeOfVoteTerm
+			return m.unlessInTerm(a.Term)
 		}
 		namesLastEntry := a.LastLogIndex == m.LastIndex && a.LastLogTerm == m.lastTerm
-		return unless(namesLastEntry, "has a log that ends at %s", m.lastEntry()), placeOfVoteRequest
+		return unless(namesLastEntry, "has a log that ends at %s", m.lastEntry())
 	case raft.AppendEntriesArgs:
 		truth = cmp.Or(m.unlessInTerm(a.Term), m.unlessHas(a.PrevLogIndex, a.PrevLogTerm))
 		for _, e := range a.Entries {
@@ -179,49 +171,48 @@ func truthOfRequest(args any, m *memory) (truth, builder string) {
 		}
 		// A follower commits nothing beyond the request's last entry, so a leader need not tell it more.
 		isCommitTrue := a.LeaderCommit <= m.CommitIndex && a.LeaderCommit >= min(m.CommitIndex, ackOf(a).last)
-		truth = cmp.Or(truth, unless(isCommitTrue, "has commitIndex %d", m.CommitIndex))
-		return truth, choose(len(a.Entries) == 0, placeOfHeartbeat, placeOfEntries)
+		return cmp.Or(truth, unless(isCommitTrue, "has commitIndex %d", m.CommitIndex))
 	case raft.InstallSnapshotArgs:
 		namesSnapshot := a.LastIncludedIndex == m.snapshot.Index && a.LastIncludedTerm == m.snapshot.Term
 		truth = unless(namesSnapshot, "has a snapshot through %s", indexAtTerm(m.snapshot.Index, m.snapshot.Term))
-		return cmp.Or(m.unlessInTerm(a.Term), truth), placeOfChunk
+		return cmp.Or(m.unlessInTerm(a.Term), truth)
 	case raft.TimeoutNowArgs:
-		return m.unlessInTerm(a.Term), placeOfTimeoutNow
+		return m.unlessInTerm(a.Term)
 	}
-	return "", ""
+	return ""
 }
 
 // truthOfReply is like truthOfRequest, for the reply to the request args.
-func truthOfReply(args, reply any, m *memory) (truth, builder string) {
+func truthOfReply(args, reply any, m *memory) (truth string) {
 	switch r := reply.(type) {
 	case raft.RequestVoteReply:
 		a := args.(raft.RequestVoteArgs)
 		if r.VoteGranted && !a.PreVote {
-			return cmp.Or(m.unlessInTerm(r.Term), m.unlessVotedFor(a.CandidateID)), placeOfVote
+			return cmp.Or(m.unlessInTerm(r.Term), m.unlessVotedFor(a.CandidateID))
 		}
-		return m.unlessInTerm(r.Term), placeOfVoteReply
+		return m.unlessInTerm(r.Term)
 	case raft.AppendEntriesReply:
 		acked := ackOf(args.(raft.AppendEntriesArgs))
 		switch {
 		case r.Success:
-			return cmp.Or(m.unlessInTerm(r.Term), m.unlessHas(acked.last, acked.lastTerm)), placeOfAppendReply
+			return cmp.Or(m.unlessInTerm(r.Term), m.unlessHas(acked.last, acked.lastTerm))
 		case r.ConflictIndex == 0:
-			return m.unlessInTerm(r.Term), placeOfAppendReply
+			return m.unlessInTerm(r.Term)
 		case r.ConflictTerm == 0:
 			truth = unless(m.LastIndex < r.ConflictIndex, "has a log that ends at %s", m.lastEntry())
 		default:
 			truth = m.unlessHas(r.ConflictIndex, r.ConflictTerm)
 		}
-		return cmp.Or(m.unlessInTerm(r.Term), truth), placeOfConflict
+		return cmp.Or(m.unlessInTerm(r.Term), truth)
 	case raft.InstallSnapshotReply:
 		if a := args.(raft.InstallSnapshotArgs); r.Installed {
 			truth = m.unlessHas(a.LastIncludedIndex, a.LastIncludedTerm)
 		}
-		return cmp.Or(m.unlessInTerm(r.Term), truth), placeOfChunkReply
+		return cmp.Or(m.unlessInTerm(r.Term), truth)
 	case raft.TimeoutNowReply:
-		return m.unlessInTerm(r.Term), placeOfTimeoutNowReply
+		return m.unlessInTerm(r.Term)
 	case raft.ReadIndexReply:
-		return unless(!r.Success || r.Index == m.CommitIndex, "has commitIndex %d", m.CommitIndex), placeOfReadIndex
+		return unless(!r.Success || r.Index == m.CommitIndex, "has commitIndex %d", m.CommitIndex)
 	}
-	return "", ""
+	return ""
 }

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"cmp"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -13,7 +12,7 @@ import (
 	"sync"
 )
 
-// This file finds the code behind an event, for failures, the playground and the timelines. A stack trace
+// This file finds the code behind an event, for a printed run, the playground and the timelines. A stack trace
 // gives only the call that traces or logs the event, which is often in another function. placetable.go
 // therefore describes the statement that matters for each event, and this file looks up its line.
 
@@ -24,11 +23,10 @@ type Statement struct {
 	Text   string // selects the method's first line that contains it
 }
 
-// Statements returns all entries of placetable.go. A key is a raft.Rule, a constant such as PlaceOfCopyCount, or
-// names a log line by its event and the function that logs it, as in "sync in writeQueue".
+// Statements returns all entries of placetable.go. A key is a raft.Rule, or names a log line by its event and the
+// function that logs it, as in "sync in writeQueue".
 func Statements() map[string]Statement {
 	all := maps.Clone(logStatements)
-	maps.Copy(all, helperStatements)
 	for rule, s := range ruleStatements {
 		all[string(rule)] = s
 	}
@@ -70,19 +68,14 @@ var localPlaces = sync.OnceValue(func() map[string]Place {
 	return Places(os.DirFS(dir))
 })
 
-// Cite names the code behind a key of Places, as in "advanceCommitIndex, raft/rules.go:139". It returns "" if
-// that code is not found.
-func Cite(key string) string {
-	place, found := localPlaces()[key]
+// citation names the code of a Transition's rule, as in "advanceCommitIndex, raft/rules.go:139", or else the line
+// that has traced the Transition.
+func (e StageEvent) citation() string {
+	place, found := localPlaces()[string(e.Event.Rule)]
 	if !found {
-		return ""
+		return "raft/" + e.Source
 	}
 	return fmt.Sprintf("%s, %v", place.Method, place)
-}
-
-// Citation names the code that has decided on a Transition, or else the line that has traced it.
-func (e StageEvent) Citation() string {
-	return cmp.Or(Cite(string(e.Event.Rule)), "raft/"+e.Source)
 }
 
 // find returns the statement's line, or the method's first line if somebody has rewritten the statement. It

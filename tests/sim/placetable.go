@@ -2,7 +2,7 @@ package sim
 
 import "dbdb/raft"
 
-// This file lists the statement behind each of Raft's rules and each debug log line, so that failures, the
+// This file lists the statement behind each of Raft's rules and each debug log line, so that a printed run, the
 // playground and the timelines can point to the code. An entry names a file, a method in that file, and a part of the
 // statement's text. places.go finds the line. If you change such a statement, make lint tells you
 // which entry to update.
@@ -70,60 +70,6 @@ var ruleStatements = map[raft.Rule]Statement{
 	raft.RuleReadRound:     {"raft/read.go", "confirmReads", "r.sendReadRound("},
 	raft.RuleReadConfirmed: {"raft/read.go", "finishReadRound", "r.releaseReads("},
 	raft.RuleReadAtOnce:    {"raft/read.go", "ReadIndexAtOnce", "return r.commitIndex"},
-}
-
-// These keys of Places name functions that trace no rule of their own, but that a failure may point to.
-const (
-	PlaceOfLogComparison = "comparison of logs"
-	PlaceOfCopyCount     = "count of copies"
-	PlaceOfQuorum        = "size of a majority"
-	PlaceOfSuccess       = "successful reply"
-	placeOfSave          = "what to save"
-	placeOfWait          = "what waits for a save"
-)
-
-// These keys name the functions that build a message or a snapshot (see claims.go).
-const (
-	placeOfVoteRequest     = "request for a vote"
-	placeOfVoteTerm        = "term of a request for a vote"
-	placeOfPreVoteTerm     = "term of a pre-vote"
-	placeOfVote            = "granted vote"
-	placeOfVoteReply       = "other reply to a candidate"
-	placeOfHeartbeat       = "heartbeat"
-	placeOfEntries         = "request with entries"
-	placeOfAppendReply     = "reply to entries"
-	placeOfConflict        = "conflict"
-	placeOfSnapshot        = "new snapshot"
-	placeOfChunk           = "chunk"
-	placeOfChunkReply      = "reply to a chunk"
-	placeOfTimeoutNow      = "request to take over"
-	placeOfTimeoutNowReply = "reply to TimeoutNow"
-	placeOfReadIndex       = "read index"
-)
-
-var helperStatements = map[string]Statement{
-	PlaceOfLogComparison: {"raft/rules.go", "isUpToDate", "a.LastLogTerm"},
-	PlaceOfCopyCount:     {"raft/leader.go", "majorityHas", "c.Quorum()"},
-	PlaceOfQuorum:        {"raft/configuration.go", "Quorum", "c.Voters()"},
-	PlaceOfSuccess:       {"raft/leader.go", "handleSuccess", "r.matched("},
-	placeOfSave:          {"raft/save.go", "takeSave", "r.votedFor"},
-	placeOfWait:          {"raft/replica/replica.go", "save", "p.release("},
-
-	placeOfVoteRequest:     {"raft/election.go", "voteRequests", "a.LastLogIndex"},
-	placeOfVoteTerm:        {"raft/election.go", "becomeCandidate", "RequestVoteArgs{"},
-	placeOfPreVoteTerm:     {"raft/prevote.go", "requestPreVotes", "RequestVoteArgs{"},
-	placeOfVote:            {"raft/election.go", "receiveRequestVote", "RequestVoteReply{"},
-	placeOfVoteReply:       {"raft/removal_notice.go", "voteReply", "RequestVoteReply{"},
-	placeOfHeartbeat:       {"raft/leader.go", "sendHeartbeat", "AppendEntriesArgs{"},
-	placeOfEntries:         {"raft/leader.go", "buildAppendEntries", "AppendEntriesArgs{"},
-	placeOfAppendReply:     {"raft/follower.go", "receiveAppendEntries", "AppendEntriesReply{"},
-	placeOfConflict:        {"raft/follower.go", "conflict", "AppendEntriesReply{"},
-	placeOfSnapshot:        {"raft/snapshot.go", "NextSnapshot", "s = Snapshot{"},
-	placeOfChunk:           {"raft/snapshot_leader.go", "sendSnapshot", "InstallSnapshotArgs{"},
-	placeOfChunkReply:      {"raft/snapshot_follower.go", "HandleInstallSnapshot", "InstallSnapshotReply{"},
-	placeOfTimeoutNow:      {"raft/transfer.go", "sendTimeoutNow", "TimeoutNowArgs{"},
-	placeOfTimeoutNowReply: {"raft/transfer.go", "HandleTimeoutNow", "TimeoutNowReply{"},
-	placeOfReadIndex:       {"raft/replica/reads.go", "ReadIndex", "Success: true"},
 }
 
 // logStatements has the statement behind each line that a server logs at debug level. A key names the

@@ -65,12 +65,7 @@ func (l *eventLog) corrected() []string {
 		line := strings.Replace(lines[c.Event-1], c.claimed, c.Text, 1)
 		if c.Fault != "" && !isMarked {
 			isMarked = true
-			line = strings.TrimSuffix(line, "\n") + faultNote
-			// The line of a rule already cites that rule's code.
-			if citation := Cite(c.Places[0]); !strings.Contains(line, citation) {
-				line += " in " + citation
-			}
-			line += "\n"
+			line = strings.TrimSuffix(line, "\n") + faultNote + "\n"
 		}
 		lines[c.Event-1] = line
 	}

@@ -236,3 +236,12 @@ func TestEditedFilesAreThoseThatTheStudentChanged(t *testing.T) {
 		})
 	}
 }
+
+func TestFunctionIsEditedOnlyIfItsCodeDiffers(t *testing.T) {
+	commented := strings.Replace(source, "r.votes++", "r.votes++ // Count it.", 1)
+	changed := strings.Replace(source, "r.votes++", "r.votes--", 1)
+
+	assert.Empty(t, changedFunctions(source, commented))
+	assert.Equal(t, []string{"Raft.vote"}, changedFunctions(source, changed))
+	assert.Equal(t, []string{"Raft.vote", "queue.vote"}, changedFunctions("", source), "a new file")
+}

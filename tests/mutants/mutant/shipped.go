@@ -2,10 +2,14 @@ package mutant
 
 import (
 	"bytes"
+	"go/ast"
+	"go/parser"
+	"go/token"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -54,22 +58,70 @@ func EditedFilesOfServer() []string {
 
 // editedAmong returns the edited files that git's path patterns select.
 func editedAmong(patterns ...string) (files []string) {
-	revision, selection := "HEAD", "HEAD"
+	selection := "HEAD"
 	if !isCoreCommitted() {
-		revision = ""                 // Without a revision, git reads its index.
 		selection = "--diff-filter=a" // After git add -N, the index has a file's name but no text to compare.
 	}
 	diff := exec.Command("git", "diff", "--name-only", "--relative", selection, "--", ":!*_test.go", ":!*/"+StudentFile)
 	diff.Args = append(diff.Args, patterns...)
 	paths, _ := diff.Output()
 	for path := range strings.FieldsSeq(string(paths)) {
-		original, _ := exec.Command("git", "show", revision+":./"+path).Output()
-		current, _ := os.ReadFile(path)
-		if Shipped(string(current)) != Shipped(string(original)) {
+		original, current := versions(path)
+		if current != original {
 			files = append(files, path)
 		}
 	}
 	return files
+}
+
+// versions returns a file's text in git and on the disk, both without the course's own changes.
+func versions(path string) (original, current string) {
+	revision := "HEAD"
+	if !isCoreCommitted() {
+		revision = "" // Without a revision, git reads its index.
+	}
+	inGit, _ := exec.Command("git", "show", revision+":./"+path).Output()
+	onDisk, _ := os.ReadFile(path)
+	return Shipped(string(inGit)), Shipped(string(onDisk))
+}
+
+// EditedFunctions returns the functions of a file whose code differs from git's, by their FuncName. All functions
+// of a StudentFile count as edited, even if the student has committed them.
+func EditedFunctions(path string) []string {
+	original, current := versions(path)
+	if filepath.Base(path) == StudentFile {
+		original = ""
+	}
+	return changedFunctions(original, current)
+}
+
+// changedFunctions compares two texts of a file. It ignores comments and white space.
+func changedFunctions(original, current string) (names []string) {
+	before := functionTokens(original)
+	for name, tokens := range functionTokens(current) {
+		if !slices.Equal(tokens, before[name]) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// functionTokens returns the tokens of each function in the text of a file, by the function's FuncName.
+func functionTokens(text string) map[string][]string {
+	positions := token.NewFileSet()
+	file, err := parser.ParseFile(positions, "", text, parser.SkipObjectResolution)
+	if err != nil {
+		return nil
+	}
+	functions := map[string][]string{}
+	for _, declaration := range file.Decls {
+		if function, ok := declaration.(*ast.FuncDecl); ok {
+			start, end := positions.Position(function.Pos()), positions.Position(function.End())
+			functions[FuncName(function)], _ = tokenize(text[start.Offset:end.Offset])
+		}
+	}
+	return functions
 }
 
 func isCoreCommitted() bool { return exec.Command("git", "cat-file", "-e", "HEAD:./raft").Run() == nil }
