@@ -18,6 +18,8 @@ import (
 // A message that was sent during the faults may arrive this late and depose the leader, for example
 // because its reply carries a later term. That is not a bug, since Raft cannot tell how old a
 // message is. The check then starts again. The loop ends because few such messages are in flight.
+//
+// If a variant of Raft moves leadership on purpose, checkRecovery must wait for that move before this check.
 func (w *world) checkQuiet() {
 	for {
 		conclusive := w.observeQuietPeriod()
@@ -50,8 +52,7 @@ func (w *world) observeQuietPeriod() bool {
 		if w.network.deposingPacketAt >= began-2*tickPeriod {
 			return false
 		}
-		failProgress(liveness, "without faults, the leader changes. If your change moves leadership on purpose, "+
-			"make checkRecovery (tests/sim/liveness.go) wait for that move before checkQuiet%s", w.describeServers())
+		failProgress(liveness, "without faults, the leader changes%s", w.describeServers())
 	}
 	memberCalls := 0
 	for _, n := range w.nodes {

@@ -96,6 +96,8 @@ var (
 	faultEvent = regexp.MustCompile(`FAULT|BAD DISK|CRASHES|STOPS|START|IS WIPED|IS DESTROYED|partition ends`)
 	// raftEvent matches the major changes of leaders, logs and members.
 	raftEvent = regexp.MustCompile(`WINS|steps down|TRUNCATES|INSTALLS|a voter|removes`)
+	// electionEvent matches the events with which an election begins, and with which a leader comes or goes.
+	electionEvent = regexp.MustCompile(`hears from no leader|no majority in time|to take over|WINS|steps down`)
 	// quotedOperation matches a client's operation in a failure, such as "set x=1 at n2".
 	quotedOperation = regexp.MustCompile(`"([^"]+)"`)
 	// serverName matches a name such as n2, unless a dot follows it (see firstServer).

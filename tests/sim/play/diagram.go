@@ -65,6 +65,9 @@ func (s Script) draw(p *Player, withRecovery bool, maxRows int, notes map[int]no
 	if p.audits {
 		text += "\n" + p.Stage.Status()
 	}
+	if p.audits && len(commands) == 0 { // A story without steps has nothing to draw.
+		text = paragraph(clusterCommand) + "\n"
+	}
 	failedInScript := p.failed()
 	f = p.end(withRecovery)
 	if f != nil {

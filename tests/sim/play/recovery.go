@@ -13,23 +13,13 @@ import (
 // A reader then sees nothing go wrong. With the steps "timeout n1" and "settle", the reader sees the votes refused.
 
 // withFirstStepsOfRecovery appends what the recovery would try first, up to the first attempt that goes wrong, and
-// reports whether one did. The script s must fail in its recovery. The result fails too, and has at least one step.
+// reports whether one did. The script s must fail in its recovery. The result fails too.
 func (s Script) withFirstStepsOfRecovery() (longer Script, goesWrong bool) {
 	longer, goesWrong = s.withAttempts()
 	if goesWrong && longer.Play(WithRecovery) != nil {
 		return longer, true
 	}
-	if s.steps() > 0 {
-		return s, false
-	}
-	// No command shows the failure, so the servers' own timers may. The last of these commands changes nothing.
-	for _, command := range []string{"run 40", "run 10", "settle"} {
-		longer = slices.Concat(s, Script{command})
-		if longer.Play(WithRecovery) != nil {
-			break
-		}
-	}
-	return longer, false
+	return s, false
 }
 
 // withAttempts appends commands that end all faults, elect a leader, write and read. A follower then reads, and

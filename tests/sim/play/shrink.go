@@ -23,11 +23,13 @@ import (
 // The budget limits the total number of commands that the search executes. It counts commands rather than time,
 // so that a script always shrinks to the same result.
 func (s Script) ShrinkWithin(budget int) (Script, *sim.Failure) {
-	return s.shrinkAloud(budget, io.Discard)
+	short, failure, _ := s.shrinkAloud(budget, io.Discard)
+	return short, failure
 }
 
-// shrinkAloud is like ShrinkWithin, but tells progress how far it has come.
-func (s Script) shrinkAloud(budget int, progress io.Writer) (Script, *sim.Failure) {
+// shrinkAloud is like ShrinkWithin, but tells progress how far it has come. It also reports whether the budget
+// has ended the search.
+func (s Script) shrinkAloud(budget int, progress io.Writer) (short Script, f *sim.Failure, isCutShort bool) {
 	// A script that passes by itself may still fail in recovery, the phase after its last command in which all
 	// faults end. Recovery is expensive, so the search includes it only if the failure needs it.
 	original := s.Play(WithoutRecovery)
@@ -36,7 +38,7 @@ func (s Script) shrinkAloud(budget int, progress io.Writer) (Script, *sim.Failur
 		original = s.Play(WithRecovery)
 	}
 	if original == nil {
-		return s, nil
+		return s, nil, false
 	}
 	sh := &shrinker{
 		script:        s,
@@ -56,7 +58,7 @@ func (s Script) shrinkAloud(budget int, progress io.Writer) (Script, *sim.Failur
 		}
 	}
 	sh.shrink()
-	return sh.script, sh.script.Play(sh.needsRecovery)
+	return sh.script, sh.script.Play(sh.needsRecovery), !sh.hasBudget()
 }
 
 // failsLike plays the script, and reports whether it fails in the same way as original.

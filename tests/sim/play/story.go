@@ -39,6 +39,7 @@ type story struct {
 	schedule   uint64 // the seed of the schedule that was shrunk, or 0 for the failed run's own script
 	// isInconclusive is set if the check fails only in the recovery, and no step is known to go wrong.
 	isInconclusive bool
+	isCutShort     bool // whether the shrinker has used up its budget
 }
 
 // findStory returns the shortest story that it can find for a failure, or nil if no script fails. own is the failed
@@ -85,15 +86,18 @@ func shrinkToStory(s Script, progress io.Writer) *story {
 		return nil
 	}
 	fmt.Fprintf(progress, "Shrinking a script of %d commands.\n", len(s))
-	short, failure := s.shrinkAloud(storyBudget, progress)
+	short, failure, isCutShort := s.shrinkAloud(storyBudget, progress)
 	if failure == nil {
 		return nil
 	}
-	if short.Play(WithoutRecovery) != nil {
-		return &story{script: short, failure: failure, shrunkFrom: len(s)}
+	found := &story{script: short, failure: failure, shrunkFrom: len(s), isCutShort: isCutShort}
+	if short.Play(WithoutRecovery) == nil {
+		longer, goesWrong := short.withFirstStepsOfRecovery()
+		found.script = longer
+		found.failure = longer.Play(WithRecovery)
+		found.isInconclusive = !goesWrong
 	}
-	longer, goesWrong := short.withFirstStepsOfRecovery()
-	return &story{script: longer, failure: longer.Play(WithRecovery), shrunkFrom: len(s), isInconclusive: !goesWrong}
+	return found
 }
 
 // failedSchedule is a candidate for a story.
