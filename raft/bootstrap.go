@@ -54,14 +54,14 @@ func foundingConfiguration(members []Member) (Configuration, error) {
 	return c, nil
 }
 
-// isForeign reports whether this server is its cluster's only voter, and does not know the sender as a
-// voter. Such a sender cannot lead this server's cluster, which commits nothing without this server.
-// Learners make no difference: a and b might each have added the other.
+// isOfAnotherCluster reports whether this server is its cluster's only voter, and does not know the
+// sender as a voter. Such a sender cannot lead this server's cluster, which commits nothing without
+// this server. Learners make no difference: a and b might each have added the other.
 //
 // The rule must not be wider. One of several voters may be behind, and so must accept a leader that
 // its configuration lacks (thesis §4.1). And a leader that removes itself from a cluster of two
 // leads until its removal is committed, so the configuration before the latest one counts too.
-func (r *Raft) isForeign(sender NodeID) bool {
+func (r *Raft) isOfAnotherCluster(sender NodeID) bool {
 	if !r.Configuration().isOnlyVoter(r.cfg.ID) || sender == r.leaderID {
 		return false
 	}
@@ -69,11 +69,11 @@ func (r *Raft) isForeign(sender NodeID) bool {
 	return !slices.ContainsFunc(r.configurations, hasSenderAsVoter)
 }
 
-// refusesLeader reports whether a request comes from the leader of another cluster, and traces the
-// refusal. A request of an earlier term gets the usual rejection, because its sender may be a removed
-// leader that has yet to learn the new term.
-func (r *Raft) refusesLeader(leader NodeID, term Term) bool {
-	if term < r.currentTerm || !r.isForeign(leader) {
+// refusesLeaderOfAnotherCluster reports whether a request comes from the leader of another cluster,
+// and traces the refusal. A request of an earlier term gets the usual rejection, because its sender
+// may be a removed leader that has yet to learn the new term.
+func (r *Raft) refusesLeaderOfAnotherCluster(leader NodeID, term Term) bool {
+	if term < r.currentTerm || !r.isOfAnotherCluster(leader) {
 		return false
 	}
 	r.trace(RuleForeignLeader, leader, 0, term)

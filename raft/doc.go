@@ -33,20 +33,9 @@
 //
 // # Reading order
 //
-// If Raft is new to you, follow the path in README.md. It begins with a Raft that lacks the additions
-// that production needs. Read this package with the paper beside it ("In Search of an Understandable
-// Consensus Algorithm", extended version). Six files have most of Figure 2, and are best read in this
-// order:
-//
-//   - rules.go: the central rules, for voting, appending entries and committing them.
-//   - raft.go: the state of a server.
-//   - effects.go: how a server reaches its network, its disk and its state machine.
-//   - election.go: the election timer and the RequestVote RPC.
-//   - leader.go, follower.go: the two sides of the AppendEntries RPC.
-//
-// A tick, or a request from another server, reaches the six files through inputs.go, where dbdb's
-// additions meet Figure 2. The other files hold the types, or add one thing each, such as snapshots or
-// membership changes. Each file's opening comment says what the file is for.
+// README.md has the order in which to read the files, the calls of an election and of a write, and a
+// table of the additions that a first reading can skip. Keep the paper beside it ("In Search of an
+// Understandable Consensus Algorithm", extended version), and begin with rules.go.
 //
 // # Notation
 //

@@ -43,7 +43,7 @@ func (r *Raft) Effects() Effects {
 		r.stepDownIfRemoved()
 	}
 	if r.state == Leader {
-		r.promoteCaughtUp()
+		r.promoteLearner()
 		r.confirmReads()
 		r.replicate() // Of the leader's steps here, only this one is in Figure 2.
 		r.announceCommitToReaders()

@@ -1,6 +1,7 @@
 package raft
 
-// This file is the follower's side of log replication (§5.3), and leader.go is the other side.
+// This file is the follower's side of log replication (§5.3), and leader.go is the other side. Read it
+// after leader.go.
 //
 // No function here waits for the disk. Package replica holds each reply until the changes that it
 // depends on are durable: see Effects.
@@ -47,7 +48,7 @@ func (r *Raft) follow(term Term, leader NodeID) {
 		r.becomeFollower(leader)
 		r.trace(RuleNewLeader, leader, 0, term)
 	}
-	r.membership.recordLeaderContact()
+	r.membership.recordLeaderContact() // See removal_notice.go.
 	r.ticksSinceLeader = 0
 	r.resetElectionTimer()
 }

@@ -116,7 +116,7 @@ func TestLearnerCatchesUpWithoutWholeLog(t *testing.T) {
 		learner.catchUp.roundTicks += roundTicks
 		s.Propose([]byte("x"))
 		s.commitIndex = s.log.lastIndex() // The learner lacks a committed entry.
-		s.trackCatchUp(learner)
+		s.trackLearner(learner)
 	}
 
 	finishRoundAfter(slowCatchUpTicks(s))

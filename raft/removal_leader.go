@@ -35,7 +35,7 @@ func (r *Raft) RemoveServer(id NodeID) (Index, Term, error) {
 // once it has committed the Cnew log entry" (§6). Cnew is the configuration that removes the
 // leader, and could be lost if the leader stepped down earlier.
 //
-// In rare cases, a learner (a member without a vote) wins an election: see mayCampaign. Such a
+// In rare cases, a learner (a member without a vote) wins an election: see mayCampaignAsNonVoter. Such a
 // leader steps down here too, once it has committed an entry of its own term.
 func (r *Raft) stepDownIfRemoved() {
 	if r.Configuration().IsVoter(r.cfg.ID) {

@@ -23,7 +23,7 @@ type ownMembership struct {
 	wasUpToDateMember bool
 	// blocksCandidate is set if this server is not a voter, and has rejected a candidate whose log
 	// was behind its own. The candidate may count this server as a voter, and be unable to win
-	// without it. To break that deadlock, mayCampaign lets this server start an election.
+	// without it. To break that deadlock, mayCampaignAsNonVoter lets this server start an election.
 	blocksCandidate bool
 }
 
@@ -44,9 +44,9 @@ func (r *Raft) recordIfAdded(c Configuration) {
 	}
 }
 
-// recordUpToDate sets wasUpToDateMember if this server is a member. Call it only when the server
+// confirmMembership sets wasUpToDateMember if this server is a member. Call it only when the server
 // has every committed entry. A log that is behind may lack the entry that removed the server.
-func (r *Raft) recordUpToDate() {
+func (r *Raft) confirmMembership() {
 	if !r.membership.wasUpToDateMember {
 		r.membership.wasUpToDateMember = r.Configuration().isMember(r.cfg.ID)
 	}
@@ -79,20 +79,13 @@ func (r *Raft) removalInLog() Index {
 	return removal
 }
 
-// mayCampaign reports whether this server may start an election. Usually, only voters may. There
-// are two exceptions, because a server that is not a voter may be the only one whose log is recent
-// enough to win (thesis §4.2.2, cowsql/raft#150):
+// mayCampaignAsNonVoter reports whether a server that is not a voter may start an election. It may be
+// the only server whose log is recent enough to win (thesis §4.2.2, cowsql/raft#150), in two cases:
 //
-//   - A voter whose removal is not yet committed may campaign.
-//   - A learner (a member without a vote) may campaign after it has rejected a candidate whose log
-//     was behind its own: see blocksCandidate.
-func (r *Raft) mayCampaign() bool {
-	if r.lostEntries || r.RemovedAt() > 0 {
-		return false
-	}
-	if r.currentTerm >= MaxTerm || r.log.lastIndex() >= MaxIndex {
-		return false
-	}
+//   - It was a voter, and its removal is not yet committed.
+//   - It is a learner (a member without a vote), and has rejected a candidate whose log was behind its
+//     own: see blocksCandidate.
+func (r *Raft) mayCampaignAsNonVoter() bool {
 	for _, c := range r.configurations {
 		if c.IsVoter(r.cfg.ID) {
 			return true
@@ -148,19 +141,17 @@ func (r *Raft) acceptRemoval(reporter NodeID, index Index) {
 
 // --- The voter's replies ---
 
-// rejectCandidate builds the reply to a candidate that does not get this server's vote. It also
-// sets blocksCandidate if this server may not campaign but has a newer log than the candidate.
-func (r *Raft) rejectCandidate(a RequestVoteArgs) RequestVoteReply {
+// recordRefusalAsNonVoter sets blocksCandidate if this server may not campaign, but has a newer log
+// than the candidate that it refuses.
+func (r *Raft) recordRefusalAsNonVoter(a RequestVoteArgs) {
 	if !r.mayCampaign() && !r.isUpToDate(a) {
 		r.membership.blocksCandidate = true
 	}
-	return r.voteReply(a.CandidateID, false)
 }
 
-// voteReply builds the reply to a candidate. If neither the committed configuration nor any later
-// one includes the candidate, the reply also tells the candidate that it was removed.
-func (r *Raft) voteReply(candidate NodeID, granted bool) RequestVoteReply {
-	rep := RequestVoteReply{Term: r.currentTerm, VoteGranted: granted}
+// withRemovalNotice returns a reply that also tells the candidate that it was removed, if neither the
+// committed configuration nor any later one includes the candidate.
+func (r *Raft) withRemovalNotice(rep RequestVoteReply, candidate NodeID) RequestVoteReply {
 	for _, c := range r.configurations {
 		if c.isMember(candidate) {
 			return rep

@@ -1,7 +1,7 @@
 package raft
 
 // This file tracks which part of the persistent state is durable (thesis §10.2.1). A change must be
-// durable before the reply that depends on it is sent.
+// durable before the reply that depends on it is sent. Read it after follower.go.
 //
 // The server never waits for its disk. After a batch of inputs, takeSave collects the changes to
 // the persistent state in a Save, which is one disk write. Package replica submits the Save to the

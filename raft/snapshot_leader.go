@@ -43,7 +43,7 @@ func (r *Raft) sendSnapshot(to NodeID, p *progress) {
 	if p.mode != snapshotMode || p.snapshot.index < r.snapshot.Index {
 		r.startSnapshot(p)
 		r.trace(RuleSnapshotSent, to, r.snapshot.Index, r.snapshot.Term)
-	} else if !r.maySend(p) {
+	} else if !r.flowAllowsRequest(p) {
 		return
 	}
 	if r.disk.durableSnapshot < r.snapshot.Index {
@@ -101,7 +101,7 @@ func (r *Raft) handleInstalled(from NodeID, p *progress, a InstallSnapshotArgs) 
 	p.stall.restart()
 	r.installed(p, a)
 	r.trace(RuleSnapshotAccepted, from, a.LastIncludedIndex, a.LastIncludedTerm)
-	r.trackCatchUp(p)
+	r.trackLearner(p)
 	r.advanceCommitIndex()
 }
 

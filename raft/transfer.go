@@ -147,7 +147,7 @@ func (r *Raft) HandleTimeoutNow(a TimeoutNowArgs) TimeoutNowReply {
 		r.trace(RuleTimeoutNow, a.LeaderID, 0, a.Term)
 		// Give this election the longest timeout, by pretending that earlier elections have failed.
 		// The votes may be slow to arrive, and there is no rival candidate to hurry for.
-		r.failedElections = maxTimeoutDoublings
+		r.slowElection.failedElections = maxTimeoutDoublings
 		r.becomeCandidate(true)
 	}
 	return TimeoutNowReply{Term: r.currentTerm}
