@@ -34,8 +34,8 @@ const defaultValueBytes = 100
 // quotes, newlines and accents throughout, so a store that sends it in a JSON string must escape it.
 //
 //	{"key":7,"write":2,"users":[
-//	{"name":"Zoë","token":"pqrstuvwxyzABCDEFGHIJKLMNOPQRSTU"},
-//	{"name":"Zoë","token":"lmnopq"}]}
+//	{"name":"Zoë","token":"OPQRSTUVWXYZ0123456789_-abcdefgh"},
+//	{"name":"Zoë","token":"KLMNOP"}]}
 func value(k int, write uint32, valueBytes int) string {
 	const (
 		beginUser   = "\n" + `{"name":"Zoë","token":"`

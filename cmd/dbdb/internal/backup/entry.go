@@ -61,7 +61,8 @@ func (e RawEntry) value() (string, error) {
 
 func isString(value json.RawMessage) bool { return value.Kind() == jsontext.KindString }
 
-// unquote decodes the string in a field of a valid JSON object.
+// unquote decodes the string in a field of a JSON object. If that object is valid JSON and valid UTF-8, only half of a
+// surrogate pair can make a string malformed.
 func unquote(field string, quoted json.RawMessage) (string, error) {
 	if !isString(quoted) {
 		return "", fmt.Errorf("%q must be a JSON string", field)
