@@ -30,8 +30,8 @@ type Effects struct {
 	// Serve each read once the state machine has applied the entry at the read's Index.
 	//
 	// Reads are confirmed in the order of the calls of Raft.ReadIndex, each at most once, and only
-	// while the leadership that accepted them lasts. No read may overtake an earlier read: if three
-	// reads are unconfirmed when a leadership ends, package replica assumes that they are the newest three.
+	// while the leadership that accepted them lasts. Package replica relies on that order to tell which
+	// reads are still unconfirmed when a leadership ends.
 	Reads []ReadState
 }
 
@@ -40,14 +40,14 @@ type Effects struct {
 // clients' commands.
 func (r *Raft) Effects() Effects {
 	if r.state == Leader {
-		r.stepDownIfRemoved()
+		r.stepDownIfRemoved() // See removal_leader.go.
 	}
 	if r.state == Leader {
-		r.promoteLearner()
-		r.confirmReads()
-		r.replicate() // Of the leader's steps here, only this one is in Figure 2.
-		r.announceCommitToReaders()
-		r.continueTransfer()
+		r.promoteLearner() // See learner.go.
+		r.confirmReads()   // See read.go.
+		r.replicate()
+		r.announceCommitToReaders() // See read.go.
+		r.continueTransfer()        // See transfer.go.
 	}
 	r.takeSave()
 	r.takeApply()

@@ -19,7 +19,7 @@ func (r *Raft) receiveAppendEntries(a AppendEntriesArgs) AppendEntriesReply {
 		return AppendEntriesReply{Term: r.currentTerm} // See lostentries.go.
 	}
 	// Drop the request's entries that a snapshot has already replaced in this server's log. If the
-	// whole request lies within the snapshot, accept it (snapshot_follower.go).
+	// whole request lies within the snapshot, accept it: see snapshot_follower.go.
 	a, isCovered := r.skipCoveredEntries(a)
 	if isCovered {
 		return AppendEntriesReply{Term: r.currentTerm, Success: true}
@@ -61,7 +61,7 @@ func (r *Raft) truncate(from Index) {
 	r.trace(RuleTruncate, nobody, from, r.log.term(from))
 	r.traceDroppedConfigurations(from)
 	r.log.truncate(from)
-	r.dropConfigurations(from)
+	r.dropConfigurations(from) // See membership.go.
 	r.logShrank(from - 1)
 }
 

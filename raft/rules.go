@@ -7,10 +7,10 @@ package raft
 // observeTerm first. Callers reject or ignore messages from earlier terms, although vote does that
 // itself. And callers send a reply only when the state that the reply depends on is durable.
 //
-// An election: a follower that hears from no leader calls startElection, and requests votes. Each
-// server decides by calling the method vote. Once the candidate has the votes of a majority,
-// including its own, countVote makes it the leader. A server has one vote per term, and any two
-// majorities share a server, so a term has at most one leader.
+// An election: a follower that hears from no leader, and wins a trial election, calls startElection and
+// requests votes. Each server decides by calling the method vote. Once the candidate has the votes of a
+// majority, including its own, countVote makes it the leader. A server has one vote per term, and any
+// two majorities share a server, so a term has at most one leader.
 //
 // A write: the leader calls appendAsLeader and sends the entry to its followers. Each follower adds
 // the entry to its log with the method store. Once a majority has this term's entry on disk,
