@@ -9,7 +9,7 @@ package spec
 
 import "math/rand/v2"
 
-// An Operation is the body of a POST /apply. Add a field if your operation has another argument.
+// An Operation is the body of a POST /apply. Put a second argument in Value.
 type Operation struct {
 	Op    string `json:"op"`
 	Key   string `json:"key"`
