@@ -38,13 +38,22 @@ func (o Op) As(format string, args ...any) Op {
 	return o
 }
 
+// TextAndOutcome returns Text, and adds the outcome unless the operation has succeeded. A wrong read has succeeded too,
+// and "ok" would seem to approve of its result.
+func (o Op) TextAndOutcome() string {
+	if o.Outcome == Succeeded {
+		return o.Text
+	}
+	return fmt.Sprintf("%s (%s)", o.Text, o.Outcome)
+}
+
 // String formats the operation as a row of a table, with its times in seconds.
 func (o Op) String() string {
 	returned := fmt.Sprintf("%.3f", o.Return.Seconds())
 	if o.Return == Never {
 		returned = "never"
 	}
-	return fmt.Sprintf("%8.3f to %8s  %-22s %s (%s)", o.Call.Seconds(), returned, o.Client, o.Text, o.Outcome)
+	return fmt.Sprintf("%8.3f to %8s  %-22s %s", o.Call.Seconds(), returned, o.Client, o.TextAndOutcome())
 }
 
 // NodeName returns the name of a node. Nodes are numbered from 0, but their names begin at node1.

@@ -65,6 +65,23 @@ func TestSummaryOfTwoFailuresIsShort(t *testing.T) {
 	assert.Less(t, strings.Count(beforeVerdict, "\n"), 15)
 }
 
+func TestEvidenceNamesAnOutcomeOnlyIfItIsNoSuccess(t *testing.T) {
+	r := staleRead()
+	r.Violations[0].Ops = []history.Op{
+		{Text: "the lost write", Outcome: history.Unknown},
+		{Text: "the wrong read", Outcome: history.Succeeded},
+	}
+
+	summary := summaryOf(reportOf(r))
+	page := pageOf(t, reportOf(r))
+	diagram := DrawSteps(nodes, nil, r.Violations[0])
+
+	for _, evidence := range []string{summary, page, diagram} {
+		assert.Contains(t, evidence, "the lost write (unknown)")
+		assert.Regexp(t, `(?m)the wrong read(</code>)?$`, evidence)
+	}
+}
+
 func TestPageHasTheEvidenceAndNeedsNoOtherFile(t *testing.T) {
 	page := pageOf(t, reportOf(staleRead()))
 
