@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"context"
 	"io"
 	"strings"
 	"testing"
@@ -159,4 +160,19 @@ func TestCampaignContinuesUntilEveryGuaranteeIsExercised(t *testing.T) {
 
 	c.seedsStarted = c.maxSeeds
 	assert.True(t, c.isOver(), "the campaign gives up at maxSeeds")
+}
+
+// The seed has no parts to leave out, so shrinking needs no child process.
+func TestCampaignSaysIfShrinkingStopsAtItsTimeLimit(t *testing.T) {
+	outputWithin := func(limit time.Duration) string {
+		var output strings.Builder
+		c := campaign{progress: newProgress(&output)}
+		ctx, cancel := context.WithTimeout(t.Context(), limit)
+		defer cancel()
+		c.shrink(ctx, failedSeed(1, verdict.WrongResult, history.Locks))
+		return output.String()
+	}
+
+	assert.Contains(t, outputWithin(0), "Shrinking has stopped at its time limit")
+	assert.NotContains(t, outputWithin(time.Hour), "time limit")
 }

@@ -38,7 +38,9 @@ func (c *campaign) explain(t trial) trial {
 	// Shrinking needs the seeded runtime, with which runs repeat exactly. And it is pointless with -only, with which
 	// the user has already chosen what the run keeps.
 	if hasSeededRuntime() && c.opts.only == "" {
-		t, race = c.shrink(t)
+		ctx, cancel := context.WithTimeout(context.Background(), shrinkTime)
+		defer cancel()
+		t, race = c.shrink(ctx, t)
 		rerunFlags = t.rerunFlags()
 	}
 	replay := c.runInChild(context.Background(), t.Seed, append(rerunFlags, "-debug")...)
@@ -50,21 +52,22 @@ func (c *campaign) explain(t trial) trial {
 	return t
 }
 
-// shrink returns the smallest failing run that it finds in time, and the race that the failure needs, if any.
+// shrink returns the smallest failing run that it finds before ctx ends, and the race that the failure needs, if any.
 //
 // While a milder failure is being shrunk, a smaller run may give a wrong result, which is the gravest kind of finding.
 // shrink then returns that run instead, and corrects the campaign's totals.
-func (c *campaign) shrink(t trial) (trial, *history.Race) {
+func (c *campaign) shrink(ctx context.Context, t trial) (trial, *history.Race) {
 	gravest := t.Violations[0]
 	fmt.Fprintf(c.progress, "Seed %d violates %s. Shrinking it for up to %.0f s.\n",
 		t.Seed, gravest.Guarantee, shrinkTime.Seconds())
-	ctx, cancel := context.WithTimeout(context.Background(), shrinkTime)
-	defer cancel()
 	runVariant := func(v variant) trial { return c.runInChild(ctx, t.Seed, v.flags()...) }
 	s := shrinker{best: t, run: runVariant}
 	s.shrink(ctx)
 	fmt.Fprintf(c.progress, "Its faults, workloads and settings have shrunk from %d to %d.\n",
 		len(t.parts), len(s.best.parts))
+	if ctx.Err() != nil {
+		fmt.Fprintln(c.progress, "Shrinking has stopped at its time limit, so a smaller run may fail too.")
+	}
 
 	if s.wrongResult != nil {
 		fmt.Fprintln(c.progress, "One of the smaller runs gave a wrong result, which is shown instead.")
