@@ -21,9 +21,9 @@ type Site struct {
 // String words the finding as a suspicion. An interrupt also slows a node down, and the changed timing can expose a bug
 // that is not a race.
 func (r Race) String() string {
-	finding := "the failure needs an interrupt there"
+	finding := "the failure needs a goroutine to be delayed there"
 	if r.IsEnough {
-		finding = "the failure recurs if only that line is interrupted"
+		finding = "the failure recurs if goroutines are delayed only there"
 	}
 	const caveat = "The line may only set the timing for a bug elsewhere."
 	return fmt.Sprintf("Perhaps a race at %s, in %s: %s. %s", r.Line, r.Function, finding, caveat)

@@ -85,7 +85,7 @@ func stopUntilCompacted(n *Nemesis, order []int) {
 func (n *Nemesis) checkStaleReadAfterRestart(node int) {
 	const noResponse = 0
 	name := history.NodeName(node)
-	restart := n.Event("nemesis", "%s restarts, cut off from all other nodes", name)
+	restart := n.Event("the suite", "%s restarts, cut off from all other nodes", name)
 	reader := n.NewHTTPClient(history.Linearizability, "reader", node, run.NodeTimeout)
 	var scan run.Response
 	n.Await(name+" responds to a stale read", func() bool {
@@ -105,7 +105,7 @@ func (n *Nemesis) checkStaleReadAfterRestart(node int) {
 func (n *Nemesis) healAndCheckReturn(follower, witness int) {
 	name := history.NodeName(follower)
 	n.healLinks()
-	healed := n.Event("nemesis", "%s can reach all other nodes again", name)
+	healed := n.Event("the suite", "%s can reach all other nodes again", name)
 	reader := n.NewHTTPClient(history.Failover, "reader", follower, run.NodeTimeout)
 	var read run.Response
 	hasServed := n.Await(name+" serves a read after its return", func() bool {

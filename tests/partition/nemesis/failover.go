@@ -30,10 +30,10 @@ func failLeader(n *Nemesis, order []int) {
 	leader := n.leader()
 	var failed, elected history.Op
 	unexpected := n.runBystanders(leader, func() {
-		failed = n.Event("nemesis", "the leader fails")
+		failed = n.Event("the suite", "the leader fails")
 		n.breakAtRandom(leader)
 		n.awaitSuccessor(leader, order)
-		elected = n.Event("nemesis", "all other nodes know a new leader")
+		elected = n.Event("the suite", "all other nodes know a new leader")
 	})
 	electionTime := elected.Return - failed.Return
 	if electionTime > promptElection {

@@ -71,7 +71,7 @@ func (n *Nemesis) checkElectionsEnd() {
 	const pollInterval = 100 * time.Millisecond
 	quietPeriod := n.World.ProgressBound() + 2*time.Second // This is longer than a node's status may be wrong.
 	limit := n.World.RecoveryBound()
-	unchanged := n.Event("nemesis", "the faults stay unchanged from now on")
+	unchanged := n.Event("the suite", "the faults stay unchanged from now on")
 	begin := unchanged.Return
 	n.Checked(history.Failover, 1)
 	for n.Ctx.Err() == nil {
@@ -93,7 +93,7 @@ func (n *Nemesis) checkElectionsEnd() {
 		awaitsSnapshot := n.World.HasSlowestDisks() && time.Duration(n.lastSnapshot.Load()) >= begin
 		if canCommit && !awaitsSnapshot {
 			summary := fmt.Sprintf("the elections did not end, although the faults had not changed for %v", limit)
-			election := n.Event("nemesis", "a node begins another election")
+			election := n.Event("the suite", "a node begins another election")
 			n.Violate(verdict.NoProgress, history.Failover, summary, unchanged, election)
 		}
 		return

@@ -22,10 +22,10 @@ var partitions = []struct {
 	{"one-way partition: %s receives nothing", cutIncoming},
 	{"one-way partition: %s sends nothing", cutOutgoing},
 	{"partition: %s is in the minority", splitInHalves},
-	{"partial partition: %s bridges two halves", bridgeHalves},
-	{"partial partition: %s is in a ring", formRing},
-	{"random one-way cuts, around %s", cutAtRandom},
-	{"random lossy links, around %s", loseAtRandom},
+	{"partial partition: only %s reaches both halves of the cluster", bridgeHalves},
+	{"partial partition: each node is cut off from different peers", formRing},
+	{"one-way cuts of random links, including one from %s", cutAtRandom},
+	{"packet loss on random links, including one from %s", loseAtRandom},
 	{"firewall: no node can connect to %s", blockVictim},
 }
 

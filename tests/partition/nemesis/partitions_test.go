@@ -24,8 +24,8 @@ func TestPatternsCutTheLinksThatTheirNamesPromise(t *testing.T) {
 		{"one-way partition: %s receives nothing", unheard{0: {1, 2, 3, 4}}},
 		{"one-way partition: %s sends nothing", unheard{1: {0}, 2: {0}, 3: {0}, 4: {0}}},
 		{"partition: %s is in the minority", unheard{0: {2, 3, 4}, 1: {2, 3, 4}, 2: {0, 1}, 3: {0, 1}, 4: {0, 1}}},
-		{"partial partition: %s bridges two halves", unheard{1: {3, 4}, 2: {3, 4}, 3: {1, 2}, 4: {1, 2}}},
-		{"partial partition: %s is in a ring", unheard{0: {2, 3}, 1: {3, 4}, 2: {0, 4}, 3: {0, 1}, 4: {1, 2}}},
+		{"partial partition: only %s reaches both halves of the cluster", unheard{1: {3, 4}, 2: {3, 4}, 3: {1, 2}, 4: {1, 2}}},
+		{"partial partition: each node is cut off from different peers", unheard{0: {2, 3}, 1: {3, 4}, 2: {0, 4}, 3: {0, 1}, 4: {1, 2}}},
 	}
 	patterns := map[string]pattern{}
 	for _, p := range partitions {

@@ -108,7 +108,7 @@ func printMissedLimits(out io.Writer, r history.Result) {
 // printFailure prints a run's configuration, its gravest violation, any clues to the cause, and how to repeat the run.
 func printFailure(out io.Writer, r history.Result) {
 	gravest, others := r.Violations[0], r.Violations[1:]
-	fmt.Fprintf(out, "\nWorld: %v\n%s\n", r.World, r.Circumstances())
+	fmt.Fprintf(out, "\nSetup: %v\n%s\n", r.World, r.Circumstances())
 	fmt.Fprintln(out)
 	printViolation(out, r, gravest)
 	fmt.Fprint(out, ShortStack(gravest.Stacks))

@@ -47,7 +47,7 @@ func replaceCluster(env *run.Env) {
 	// The holder's open connections go silent, and its new connections reach the rival's cluster.
 	link.SendTo(cluster.SuccessorAddr)
 	link.DropWrites()
-	replaced := env.Event("nemesis", "another cluster replaces that of the lease with the token %d", lease.Token())
+	replaced := env.Event("the suite", "another cluster replaces that of the lease with the token %d", lease.Token())
 
 	// After a whole TTL, the holder tries to use its lease, and to release it.
 	env.Sleep(leaseTTL)
