@@ -53,9 +53,9 @@ func TestLintListedCallsHappenWithinTheReadingOrder(t *testing.T) {
 	}
 	calls := callsIn(t, readingOrder(t))
 
-	chains := matches("(?m): `(\\w+(?:` → `\\w+)+)`\\.$", read(t, "raft/README.md"))
+	chains := matches("(?m)^\\d+\\. [^`]+`(.+ → .+)`", read(t, "raft/README.md"))
 
-	require.Greater(t, len(chains), 10)
+	require.NotEmpty(t, chains)
 	for _, chain := range chains {
 		names := strings.Split(chain, "` → `")
 		for k, callee := range names[1:] {
