@@ -51,17 +51,18 @@ func splitEntry(text []byte) (_ line, ok bool) {
 	if !hasStart || !hasEnd || !isIndex {
 		return line{}, false
 	}
-	quotedKey, quotedValue, isText := bytes.Cut(rest, []byte(`,"value":`))
-	if !isText {
-		quotedKey, quotedValue, _ = bytes.Cut(rest, []byte(`,"base64":`))
-	}
-	key, isKey := unquote(quotedKey)
-	value, isValue := unquote(quotedValue)
-	if isText {
+	if quotedKey, quotedValue, isText := bytes.Cut(rest, []byte(`,"value":`)); isText {
+		key, isKey := unquote(quotedKey)
+		value, isValue := unquote(quotedValue)
 		return line{Key: key, Value: value, Index: index}, isKey && isValue
 	}
-	binary, err := base64.StdEncoding.DecodeString(value)
-	return line{Key: key, Base64: binary, Index: index}, isKey && isValue && err == nil
+	rest, hasQuote := bytes.CutSuffix(rest, []byte(`"`))
+	quotedKey, encoded, _ := bytes.Cut(rest, []byte(`,"base64":"`))
+	key, isKey := unquote(quotedKey)
+	binary, err := base64.StdEncoding.AppendDecode(nil, encoded)
+	// The decoder skips line breaks, which JSON forbids.
+	isValue := err == nil && len(binary) > 0 && len(encoded) == base64.StdEncoding.EncodedLen(len(binary))
+	return line{Key: key, Base64: binary, Index: index}, hasQuote && isKey && isValue
 }
 
 // splitMarker decodes {"index":8,"since":"3f2a61d0-8"}.

@@ -20,6 +20,8 @@ func FuzzParseLineAgreesWithJSON(f *testing.F) {
 		`{"key":"a","index":7}`,
 		`{"key":"a","base64":"/w==","index":7}`,
 		`{"key":"a","base64":"/w","index":7}`,
+		`{"key":"a","base64":"","index":7}`,
+		"{\"key\":\"a\",\"base64\":\"/w\r==\",\"index\":7}",
 		`{"key":"a","value":"b","more":true,"index":7}`,
 		`{"key":"a","value":"\ud800","index":7}`,
 		"{\"key\":\"a\",\"value\":\"\xff\",\"index\":7}",
