@@ -29,6 +29,7 @@ const (
 	archiveOf0_4  = "format4-a367d89"
 	archiveOf1_13 = "format4-dcef8f1a"
 	archiveOf1_14 = "format4-9a751a92"
+	archiveOf1_15 = "format4-ce7f3040"
 )
 
 func TestDataOfEarlierVersionsOpensWhole(t *testing.T) {
@@ -76,6 +77,7 @@ func TestKeyedWritesOfAnEarlierVersionAreReplayed(t *testing.T) {
 		archiveOf0_4:  {"keyed-before": "112", "keyed-after": "138"},
 		archiveOf1_13: {"keyed-before": "12", "keyed-after": "134"},
 		archiveOf1_14: {"keyed-before": "12", "keyed-after": "124"},
+		archiveOf1_15: {"keyed-before": "10", "keyed-after": "21"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -121,6 +123,7 @@ func TestBackupOfAnEarlierVersionImportsWhole(t *testing.T) {
 		archiveOf0_4:  {prefix: "k", keys: 100, flags: []string{"--exact"}},
 		archiveOf1_13: {prefix: "", keys: 116, flags: []string{"--exact", "--copy"}},
 		archiveOf1_14: {prefix: "", keys: 114, flags: []string{"--exact", "--copy"}},
+		archiveOf1_15: {prefix: "", keys: 10, flags: []string{"--exact", "--copy"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -147,14 +150,14 @@ func TestBackupOfAnEarlierVersionBecomesACluster(t *testing.T) {
 
 func TestRestoreOfAnEarlierVersionKeepsIndexesAndTTLs(t *testing.T) {
 	t.Parallel()
-
-	s := startFromBackup(t, archiveOf1_14)
-
-	assert.JSONEq(t, archivedContents(t, archiveOf1_14), contents(t, s))
+	for _, name := range []string{archiveOf1_14, archiveOf1_15} {
+		s := startFromBackup(t, name)
+		assert.JSONEq(t, archivedContents(t, name), contents(t, s), name)
+	}
 }
 
 // valueHashes returns the hash of each value under a prefix, from a list in the format of contents. It leaves out the
-// keys that have a TTL, which only the backup of 1.14.0 has.
+// keys that have a TTL, because an import skips them, and older backups lack them.
 func valueHashes(t *testing.T, list, prefix string) map[string]string {
 	var rows [][]any
 	require.NoError(t, json.Unmarshal([]byte(list), &rows))
