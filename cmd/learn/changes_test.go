@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"dbdb/tests/testkit"
 )
 
 // printed returns what a command prints on standard output and standard error.
@@ -20,14 +22,14 @@ func printed(t *testing.T, o options) string {
 	err = run(o)
 	os.Stdout, os.Stderr = stdout, stderr
 	require.NoError(t, err)
-	return read(t, file.Name())
+	return testkit.ReadFile(t, file.Name())
 }
 
 // editInPlace changes a shipped function, as a mutant's patch does.
 func editInPlace(t *testing.T, s *session, name string) {
 	e := named(t, name)
 	header := s.book.Shipped[e.File].Find(e.Stub).Header() + "{"
-	writeFile(t, e.File, strings.Replace(read(t, e.File), header, header+"\n\tbug()", 1))
+	testkit.WriteFile(t, e.File, strings.Replace(testkit.ReadFile(t, e.File), header, header+"\n\tbug()", 1))
 	require.NoError(t, s.book.Reload())
 }
 
@@ -51,7 +53,7 @@ func TestRestoringNamesWhatIsStillChanged(t *testing.T) {
 
 	editInPlace(t, s, "vote")
 	require.NoError(t, os.Mkdir("bin", 0o700))
-	writeFile(t, "bin/dbdb", "a binary that was built from dbdb/raft/exercises.go")
+	testkit.WriteFile(t, "bin/dbdb", "a binary that was built from dbdb/raft/exercises.go")
 	out := printed(t, options{restore: true})
 
 	assert.NotContains(t, out, "has the shipped functions again")

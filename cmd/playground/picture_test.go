@@ -1,12 +1,12 @@
 package main
 
 import (
-	"os"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
+
+	"dbdb/tests/testkit"
 )
 
 // clients returns the text on the clients' cards, by their outcome.
@@ -134,10 +134,9 @@ func TestLinksOfEarlierReleasesReachTheSameState(t *testing.T) {
 }
 
 func checkLinks(t *testing.T, file string) {
-	text, err := os.ReadFile(file)
-	require.NoError(t, err)
+	text := testkit.ReadFile(t, file)
 	v := visit(t, serveHere(t)+"#free/0/cluster+3")
-	for line := range strings.Lines(string(text)) {
+	for line := range strings.Lines(text) {
 		link, want, _ := strings.Cut(strings.TrimSpace(line), " ")
 		var got string
 		v.Read(`import('./play.js').then(async ({ openAddress, play }) => {

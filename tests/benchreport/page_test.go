@@ -29,22 +29,16 @@ func requireGenerated(t *testing.T, path, want string) {
 	if *rewrite {
 		require.NoError(t, os.WriteFile(path, []byte(want), 0o644))
 	}
-	require.Equal(t, want, readFile(t, path), "%s is out of date", path)
-}
-
-func readFile(t *testing.T, path string) string {
-	text, err := os.ReadFile(path)
-	require.NoError(t, err)
-	return string(text)
+	require.Equal(t, want, testkit.ReadFile(t, path), "%s is out of date", path)
 }
 
 func TestLintPageSummarizesTheRawOutput(t *testing.T) {
 	testkit.Lint(t, "Run make generate.")
-	raw := withoutSuperseded(readFile(t, rawPath))
+	raw := withoutSuperseded(testkit.ReadFile(t, rawPath))
 	requireGenerated(t, rawPath, raw)
 	requireGenerated(t, picturePath, draw(t, parseRaw(t, raw)))
 
-	page := readFile(t, pagePath)
+	page := testkit.ReadFile(t, pagePath)
 	table := regexp.MustCompile(`(?m)^\| Load \|.*\n(\|.*\n)*`)
 	require.Regexp(t, table, page)
 	requireGenerated(t, pagePath, table.ReplaceAllLiteralString(page, summarize(t, raw)))
@@ -53,9 +47,9 @@ func TestLintPageSummarizesTheRawOutput(t *testing.T) {
 func TestLintPageWarnsOfOtherGCSettingsOnlyWhileARunHasThem(t *testing.T) {
 	testkit.Lint(t, "Add or remove that warning in tests/bench/README.md.")
 	const warning = "were measured with Go's default GC settings"
-	raw := readFile(t, rawPath)
+	raw := testkit.ReadFile(t, rawPath)
 	needed := strings.Count(raw, SameGC) < len(rawRun.FindAllString(raw, -1))
-	present := strings.Contains(readFile(t, pagePath), warning)
+	present := strings.Contains(testkit.ReadFile(t, pagePath), warning)
 	require.Equal(t, needed, present, "whether %s says that figures %s", pagePath, warning)
 }
 

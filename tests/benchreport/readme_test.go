@@ -29,15 +29,15 @@ var (
 // The README states this method. A run of all rows measures for a shorter time.
 func TestLintFrontPageComesFromFiveRoundsOfTenSeconds(t *testing.T) {
 	testkit.Lint(t, remeasure)
-	run := lastRunWithHeadlines(t, readFile(t, rawPath))
+	run := lastRunWithHeadlines(t, testkit.ReadFile(t, rawPath))
 	require.Regexp(t, `(?m)^Rounds: 5, .* \(fleet: 10 s\)\.$`, run)
 }
 
 func TestLintFrontPageShowsOneRun(t *testing.T) {
 	testkit.Lint(t, "Keep the README's table under the heading Performance, and run make generate.")
-	table, err := headlineTable(t, readFile(t, rawPath))
+	table, err := headlineTable(t, testkit.ReadFile(t, rawPath))
 	require.NoError(t, err, remeasure)
-	readme := readFile(t, readmePath)
+	readme := testkit.ReadFile(t, readmePath)
 	match := readmeTable.FindStringSubmatchIndex(readme)
 	require.NotNil(t, match, "%s has no table under the heading Performance", readmePath)
 	begin, end := match[2], match[3]

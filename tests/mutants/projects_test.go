@@ -1,7 +1,6 @@
 package main
 
 import (
-	"os"
 	"os/exec"
 	"regexp"
 	"slices"
@@ -9,6 +8,7 @@ import (
 	"testing"
 
 	"dbdb/tests/mutants/mutant"
+	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -132,9 +132,8 @@ func TestWorkedExampleOfThePartitionSuiteFailsAsShown(t *testing.T) {
 		t.Skip("builds the partition suite with a mutant")
 	}
 	inRoot(t)
-	manual, err := os.ReadFile("tests/README.md")
-	require.NoError(t, err)
-	shown := regexp.MustCompile(`(?s)-diff (\S+) >.*?\n\w+ is violated \(.*?\): ([\w ]+)`).FindStringSubmatch(string(manual))
+	manual := testkit.ReadFile(t, "tests/README.md")
+	shown := regexp.MustCompile(`(?s)-diff (\S+) >.*?\n\w+ is violated \(.*?\): ([\w ]+)`).FindStringSubmatch(manual)
 	require.NotNil(t, shown)
 	name, summary := shown[1], shown[2]
 	mutants, err := mutant.Load(mutant.Catalog, []string{name})

@@ -32,6 +32,16 @@ func Eventually(t testing.TB, what string, done func() bool) {
 	}
 }
 
+// ReadFile returns the text of a file that must exist.
+func ReadFile(t testing.TB, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
 // WriteFile creates or replaces a file that only its owner can read.
 func WriteFile(t testing.TB, path, text string) {
 	t.Helper()

@@ -3,14 +3,14 @@ package tidy
 import (
 	"go/build"
 	"go/token"
-	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"dbdb/tests/testkit"
 )
 
 // ownPackage is the sentence with which an overview warns a user who is about to import the package.
@@ -29,11 +29,9 @@ func TestLintEachImportablePackageIsPublicOrSaysThatItIsNot(t *testing.T) {
 
 // publicPackages returns the packages whose names CI compares with the last release.
 func publicPackages(t *testing.T) []string {
-	script, err := os.ReadFile(".ci/apidiff")
-	require.NoError(t, err)
-	list := regexp.MustCompile(`(?m)^public=\((.*)\)`).FindSubmatch(script)
-	require.NotNil(t, list, ".ci/apidiff has no list of public packages")
-	return strings.Fields(string(list[1]))
+	lists := matches(`(?m)^public=\((.*)\)`, testkit.ReadFile(t, ".ci/apidiff"))
+	require.Len(t, lists, 1, ".ci/apidiff must have one list of public packages")
+	return strings.Fields(lists[0])
 }
 
 // isImportable reports whether Go lets another module import the package in dir.

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+
+	"dbdb/tests/testkit"
 )
 
 // This file checks that our commands work on a user's own machine.
@@ -89,7 +91,7 @@ func TestLintToolsBuildThroughOneFunction(t *testing.T) {
 	plainBuild := regexp.MustCompile(`"go", +"build"`)
 	walk(t, func(path string) {
 		if strings.HasSuffix(path, ".go") && !strings.HasPrefix(path, "tests/testkit/gotool/") {
-			assert.False(t, plainBuild.MatchString(read(t, path)), "%s must call gotool.Build", path)
+			assert.False(t, plainBuild.MatchString(testkit.ReadFile(t, path)), "%s must call gotool.Build", path)
 		}
 	})
 }

@@ -9,12 +9,14 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"dbdb/tests/testkit"
 )
 
 // Operators keep keys and backups in their checkout, so .dockerignore excludes everything, and lists the exceptions.
 func TestLintDockerGetsOnlyTheSourcesOfTheBinary(t *testing.T) {
 	lintRoot(t, "List each folder that cmd/dbdb imports in .dockerignore.")
-	patterns := strings.Split(read(t, ".dockerignore"), "\n")
+	patterns := strings.Split(testkit.ReadFile(t, ".dockerignore"), "\n")
 	require.Contains(t, patterns, "*")
 	isSent := func(dir string) bool {
 		isListed := slices.Contains(patterns, "!"+dir+"/*.go")

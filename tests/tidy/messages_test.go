@@ -10,13 +10,15 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"dbdb/tests/testkit"
 )
 
 func TestLintTroubleshootingQuotesExistingMessages(t *testing.T) {
 	lintRoot(t, "Quote the current message in cmd/dbdb/docs/troubleshooting.md.")
 	source := shippedCode(t)
 	exampleValue := regexp.MustCompile(`\S*[\d…]\S*`)
-	quotations := regexp.MustCompile("(?m)^> .+").FindAllString(read(t, "cmd/dbdb/docs/troubleshooting.md"), -1)
+	quotations := regexp.MustCompile("(?m)^> .+").FindAllString(testkit.ReadFile(t, "cmd/dbdb/docs/troubleshooting.md"), -1)
 	require.NotEmpty(t, quotations)
 	for _, message := range codeInText.FindAllString(strings.Join(quotations, "\n"), -1) {
 		for _, fragment := range exampleValue.Split(strings.Trim(message, "`"), -1) {
@@ -32,7 +34,7 @@ func TestLintMessagesCiteExistingSections(t *testing.T) {
 	require.NotEmpty(t, citations)
 	for _, citation := range citations {
 		heading, page := citation[1], citation[2]
-		assert.Contains(t, matches(headings.String(), read(t, "cmd/dbdb/docs/"+page)), heading, page)
+		assert.Contains(t, matches(headings.String(), testkit.ReadFile(t, "cmd/dbdb/docs/"+page)), heading, page)
 	}
 	assert.Empty(t, matches(`("[^"\n]+" in "dbdb help \w+")`, source), "a help text has no sections")
 }
@@ -46,7 +48,7 @@ func TestLintChecksLookForExistingMessages(t *testing.T) {
 		if !strings.HasSuffix(path, ".go") {
 			return
 		}
-		for _, match := range call.FindAllStringSubmatch(read(t, path), -1) {
+		for _, match := range call.FindAllStringSubmatch(testkit.ReadFile(t, path), -1) {
 			calls++
 			file, phrase := match[1], match[2]
 			require.NotEmpty(t, file, "%s must call Phrase with two string literals, on one line", path)
@@ -60,7 +62,7 @@ func TestLintChecksLookForExistingMessages(t *testing.T) {
 // often keep a message's old wording. In any other file, the phrase may stand anywhere.
 func hasMessage(t *testing.T, path, phrase string) bool {
 	if !strings.HasSuffix(path, ".go") {
-		return strings.Contains(read(t, path), phrase)
+		return strings.Contains(testkit.ReadFile(t, path), phrase)
 	}
 	file, err := parser.ParseFile(token.NewFileSet(), path, nil, 0)
 	require.NoError(t, err)

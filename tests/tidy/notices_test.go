@@ -16,6 +16,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"dbdb/tests/testkit"
 )
 
 // The licenses of Go and of the linked modules require that their text accompanies a compiled program. This file
@@ -37,7 +39,7 @@ func TestLintNoticesCoverWhatIsLinked(t *testing.T) {
 		t.Skip("this installation of Go has no LICENSE in GOROOT")
 	}
 	// The imports differ by platform. The manual describes a build for 32-bit ARM, and CI makes one for FreeBSD.
-	packaged := strings.Fields(matches(`(?m)^TARGETS \?= (.+)$`, read(t, "Makefile"))[0])
+	packaged := strings.Fields(matches(`(?m)^TARGETS \?= (.+)$`, testkit.ReadFile(t, "Makefile"))[0])
 	platforms := append(packaged, "linux/arm", "freebsd/amd64")
 
 	files := map[string]string{
@@ -50,7 +52,7 @@ func TestLintNoticesCoverWhatIsLinked(t *testing.T) {
 		if *rewrite {
 			require.NoError(t, os.WriteFile(file, []byte(want), 0o644))
 		}
-		assert.True(t, read(t, file) == want, "%s does not fit what is linked", file)
+		assert.True(t, testkit.ReadFile(t, file) == want, "%s does not fit what is linked", file)
 	}
 }
 
@@ -115,7 +117,7 @@ func noticesAbove(t *testing.T, pkg linkedPackage) map[string]string {
 		for _, entry := range entries {
 			file := entry.Name()
 			if noticeName.MatchString(file) && !entry.IsDir() && path.Ext(file) != ".go" {
-				notices[path.Join(name, file)] = read(t, filepath.Join(dir, file))
+				notices[path.Join(name, file)] = testkit.ReadFile(t, filepath.Join(dir, file))
 			}
 		}
 	}

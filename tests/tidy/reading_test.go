@@ -11,13 +11,15 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"dbdb/tests/testkit"
 )
 
 // This file checks the reading order of package raft against the code.
 
 // readingOrder returns the paths of the files that raft/README.md lists.
 func readingOrder(t *testing.T) (paths []string) {
-	for _, name := range matches(`(?m)^\d+\. \[(\w+\.go)\]`, read(t, "raft/README.md")) {
+	for _, name := range matches(`(?m)^\d+\. \[(\w+\.go)\]`, testkit.ReadFile(t, "raft/README.md")) {
 		paths = append(paths, filepath.Join("raft", name))
 	}
 	require.NotEmpty(t, paths)
@@ -53,7 +55,7 @@ func TestLintListedCallsHappenWithinTheReadingOrder(t *testing.T) {
 	}
 	calls := callsIn(t, readingOrder(t))
 
-	chains := matches("(?m)^\\d+\\. [^`]+`(.+ → .+)`", read(t, "raft/README.md"))
+	chains := matches("(?m)^\\d+\\. [^`]+`(.+ → .+)`", testkit.ReadFile(t, "raft/README.md"))
 
 	require.NotEmpty(t, chains)
 	for _, chain := range chains {

@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"dbdb/tests/testkit"
 )
 
 // This file checks the code in package comments. go doc prints no examples, so these comments quote them.
@@ -33,7 +35,7 @@ func TestLintCodeInPackageCommentsComesFromExamples(t *testing.T) {
 	for dir, pattern := range quotedExamples {
 		var examples []string
 		for _, path := range glob(t, pattern) {
-			examples = append(examples, read(t, path))
+			examples = append(examples, testkit.ReadFile(t, path))
 		}
 		for _, code := range codeBlocks(packageComment(t, dir)) {
 			found := slices.ContainsFunc(examples, func(example string) bool { return isExcerpt(code, example) })

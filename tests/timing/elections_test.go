@@ -2,7 +2,6 @@ package timing
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -27,11 +26,10 @@ var fast = speed{2 * ms, ms}
 
 func TestLintElectionTimeoutIsTheDocumentedOne(t *testing.T) {
 	testkit.Lint(t, "Update DESIGN.md's table of timeouts, and its other multiples of E.")
-	design, err := os.ReadFile("../../DESIGN.md")
-	require.NoError(t, err)
+	design := testkit.ReadFile(t, "../../DESIGN.md")
 	shortest := electionTimeout().Milliseconds()
 	row := fmt.Sprintf("| Election timeout | %d to %d ms", shortest, 2*shortest)
-	if !strings.Contains(string(design), row) {
+	if !strings.Contains(design, row) {
 		t.Errorf("To match ElectionTicks in raft/settings.go, DESIGN.md's table of timeouts must say %q.", row)
 	}
 }
@@ -184,11 +182,11 @@ func TestResetConnectionsCauseNoElection(t *testing.T) {
 func TestKeyRotationCausesNoElection(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "cluster.key")
 	oldKey, newKey := rpc.NewSecret(), rpc.NewSecret()
-	require.NoError(t, os.WriteFile(file, []byte(oldKey), 0o600))
+	testkit.WriteFile(t, file, oldKey)
 	withKey := func(_ int, config *dbdbtest.ServeConfig) { config.ClusterKey = file }
 	requireNoElection(t, withKey, func(c *watchedCluster) {
 		for _, keys := range [][]string{{oldKey, newKey}, {newKey, oldKey}, {newKey}} {
-			require.NoError(c.t, os.WriteFile(file, []byte(strings.Join(keys, "\n")), 0o600))
+			testkit.WriteFile(c.t, file, strings.Join(keys, "\n"))
 			time.Sleep(3 * time.Second)
 		}
 	})

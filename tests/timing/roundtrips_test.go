@@ -2,7 +2,6 @@ package timing
 
 import (
 	"fmt"
-	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -10,6 +9,7 @@ import (
 	"time"
 
 	"dbdb/httpapi/client"
+	"dbdb/tests/testkit"
 	"dbdb/tests/testkit/simcluster"
 
 	"github.com/stretchr/testify/assert"
@@ -99,9 +99,8 @@ func TestRoundTripsAndFsyncsAreThoseOfTheManual(t *testing.T) {
 		fmt.Fprintf(&rows, "| %s | %d | %d | %d | %d | %d |\n", kind.name,
 			three[k].leader, three[k].follower, five[k].leader, five[k].follower, fsyncs[k].leader)
 	}
-	page, err := os.ReadFile("../../cmd/dbdb/docs/sizing.md")
-	require.NoError(t, err)
-	require.True(t, strings.Contains(string(page), rows.String()), "cmd/dbdb/docs/sizing.md must have these rows:\n%s", &rows)
+	page := testkit.ReadFile(t, "../../cmd/dbdb/docs/sizing.md")
+	require.True(t, strings.Contains(page, rows.String()), "cmd/dbdb/docs/sizing.md must have these rows:\n%s", &rows)
 }
 
 // A busy leader lets its next entries tell the followers of a commit. After a burst of writes there

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"dbdb/tests/testkit"
 	"dbdb/tests/testkit/gotool"
 )
 
@@ -113,9 +114,8 @@ func TestControlRunsOnceAndLetsAStudentsOwnFailureCount(t *testing.T) {
 			require.NoError(t, err)
 			assert.Zero(t, r.Score)
 			assert.Contains(t, fmt.Sprint(r), message)
-			handouts, err := os.ReadFile(log)
-			require.NoError(t, err)
-			assert.Equal(t, 2, strings.Count(string(handouts), "handout"), "one is the student's, and one the control's")
+			handouts := testkit.ReadFile(t, log)
+			assert.Equal(t, 2, strings.Count(handouts, "handout"), "one is the student's, and one the control's")
 		})
 	}
 }

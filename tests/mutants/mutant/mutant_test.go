@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"dbdb/tests/testkit"
 )
 
 const header = `Rule: Figure 2,
@@ -59,7 +61,7 @@ func inProject(t *testing.T, text string) {
 	t.Chdir(t.TempDir())
 	t.Setenv("GOTMPDIR", t.TempDir())
 	require.NoError(t, os.Mkdir("raft", 0o700))
-	require.NoError(t, os.WriteFile("raft/vote.go", []byte(text), 0o600))
+	testkit.WriteFile(t, "raft/vote.go", text)
 }
 
 func TestParseReadsHeaderAndEdits(t *testing.T) {
@@ -174,7 +176,7 @@ func TestDiffHasAHunkForEachDistantChange(t *testing.T) {
 
 func TestOverlayKeepsLineNumbersAndHidesSolutions(t *testing.T) {
 	inProject(t, Disable(source, "vote"))
-	require.NoError(t, os.WriteFile("raft/"+StudentFile, []byte("package raft\n"), 0o600))
+	testkit.WriteFile(t, "raft/"+StudentFile, "package raft\n")
 	m, err := Parse("all-wrong", twoEdits)
 	require.NoError(t, err)
 	dir, err := m.Overlay()
@@ -192,10 +194,9 @@ func TestOverlayKeepsLineNumbersAndHidesSolutions(t *testing.T) {
 		filepath.Join(root, "raft", StudentFile): "",
 	}, overlay.Replace)
 
-	mutated, err := os.ReadFile(copyPath)
-	require.NoError(t, err)
+	mutated := testkit.ReadFile(t, copyPath)
 	line := "//line " + filepath.Join(root, "raft/vote.go")
-	assert.Contains(t, string(mutated), "const limit = 1\n"+line+":4\n\nfunc (r *Raft) vote(term int) bool {\n"+line+":9\n\tr.votes++\n")
+	assert.Contains(t, mutated, "const limit = 1\n"+line+":4\n\nfunc (r *Raft) vote(term int) bool {\n"+line+":9\n\tr.votes++\n")
 }
 
 func TestEditedFilesAreThoseThatTheStudentChanged(t *testing.T) {

@@ -2,7 +2,6 @@ package report
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -31,9 +30,8 @@ func summaryOf(r Report) string {
 func pageOf(t *testing.T, r Report) string {
 	path := filepath.Join(t.TempDir(), "report.html")
 	require.NoError(t, r.Write(path))
-	page, err := os.ReadFile(path)
-	require.NoError(t, err)
-	return string(page)
+	page := testkit.ReadFile(t, path)
+	return page
 }
 
 // bothForms returns the summary and the page for one result.

@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"dbdb/tests/testkit"
 )
 
 // These tests check how edits are applied, and to which toolchain. The parent package tests the resulting runtime.
@@ -38,7 +40,7 @@ func TestLinkFollowsTheDownloadedToolchain(t *testing.T) {
 func TestEditChangesACopyAndRejectsMissingText(t *testing.T) {
 	root := t.TempDir()
 	file := filepath.Join(root, "a.go")
-	require.NoError(t, os.WriteFile(file, []byte("old old"), 0o600))
+	testkit.WriteFile(t, file, "old old")
 	e := edit{files: "*.go", old: "old", new: "new"}
 	texts := sources{}
 
@@ -46,9 +48,8 @@ func TestEditChangesACopyAndRejectsMissingText(t *testing.T) {
 
 	require.NoError(t, err)
 	assert.Equal(t, sources{file: "new new"}, texts)
-	onDisk, err := os.ReadFile(file)
-	require.NoError(t, err)
-	assert.Equal(t, "old old", string(onDisk))
+	onDisk := testkit.ReadFile(t, file)
+	assert.Equal(t, "old old", onDisk)
 
 	// A second application sees the edited copy, which has no old text left.
 	err = e.apply(root, texts)
