@@ -1,8 +1,6 @@
 package main
 
 import (
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -10,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"dbdb/tests/testkit"
 )
 
 // typeText returns the words that the course sees if a student types the text with a pause after each key.
@@ -51,10 +51,7 @@ func TestShellCommandSkipsNoExercise(t *testing.T) {
 // A student behind ssh must forward the port beforehand. The stub for go builds a playground that prints its arguments.
 func TestPlaygroundOfTheCourseKeepsItsUsualPort(t *testing.T) {
 	s := newBeginner(t)
-	stubs := t.TempDir()
-	const goStub = "#!/bin/sh\nuntil [ $1 = -o ]; do shift; done; printf '#!/bin/sh\\necho \"$@\"' >\"$2\"; chmod +x \"$2\"\n"
-	require.NoError(t, os.WriteFile(filepath.Join(stubs, "go"), []byte(goStub), 0o700))
-	t.Setenv("PATH", stubs+":"+os.Getenv("PATH"))
+	testkit.StubCommand(t, "go", `until [ $1 = -o ]; do shift; done; printf '#!/bin/sh\necho "$@"' >"$2"; chmod +x "$2"`)
 	var out strings.Builder
 	s.out = &out
 

@@ -43,10 +43,7 @@ func Mount(t *testing.T, options string) string {
 		t.Fatal("Mount needs InOwnMounts")
 	}
 	dir := t.TempDir()
-	output, err := exec.Command("mount", "-t", "tmpfs", "-o", options, "tmpfs", dir).CombinedOutput()
-	if err != nil {
-		t.Fatalf("%v\n%s", err, output)
-	}
+	Run(t, exec.Command("mount", "-t", "tmpfs", "-o", options, "tmpfs", dir))
 	t.Cleanup(func() { _ = exec.Command("umount", dir).Run() })
 	return dir
 }

@@ -50,17 +50,55 @@ func WriteFile(t testing.TB, path, text string) {
 	}
 }
 
-// CommitAll turns the working directory into a git repository whose HEAD has all its files.
-func CommitAll(t testing.TB) {
+// Run runs a command that must succeed, and returns all that it has printed.
+func Run(t testing.TB, command *exec.Cmd) string {
+	t.Helper()
+	output, err := command.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v: %v\n%s", command, err, output)
+	}
+	return string(output)
+}
+
+// StubCommand puts a shell script in place of a command, until the test ends.
+func StubCommand(t testing.TB, name, script string) {
+	t.Helper()
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+script+"\n"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
+}
+
+// EnterCopy copies files and folders of the working directory to a temporary directory, and enters that directory.
+func EnterCopy(t testing.TB, paths ...string) {
+	t.Helper()
+	dir := t.TempDir()
+	for _, path := range paths {
+		if info, err := os.Stat(path); err == nil && info.IsDir() {
+			Must(os.CopyFS(filepath.Join(dir, path), os.DirFS(path)))
+		} else {
+			WriteFile(t, filepath.Join(dir, path), ReadFile(t, path))
+		}
+	}
+	t.Chdir(dir)
+}
+
+// RunGit runs a shell script that uses git. It skips the test if git is not installed.
+func RunGit(t testing.TB, script string) {
 	t.Helper()
 	if _, err := exec.LookPath("git"); err != nil {
 		t.Skip("needs git")
 	}
-	git := exec.Command("sh", "-c", "git init && git add . && git -c user.name=test -c user.email= commit -m test")
-	git.Env = []string{"PATH=" + os.Getenv("PATH")} // The user's settings could ask for a signature, or name another repository.
-	if out, err := git.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	shell := exec.Command("sh", "-ec", script)
+	shell.Env = []string{"PATH=" + os.Getenv("PATH")} // The user's settings could ask for a signature, or name another repository.
+	Run(t, shell)
+}
+
+// CommitAll turns the working directory into a git repository whose HEAD has all its files.
+func CommitAll(t testing.TB) {
+	t.Helper()
+	RunGit(t, "git init; git add .; git -c user.name=test -c user.email= commit -m test")
 }
 
 // TempFile writes a file into a new temporary directory, and returns the file's path.

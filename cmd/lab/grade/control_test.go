@@ -3,7 +3,6 @@ package main
 import (
 	"flag"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -33,10 +32,8 @@ func newCorrectStudent(t *testing.T) string {
 func interceptGo(t *testing.T, pattern, script string) {
 	realGo, err := exec.LookPath("go")
 	require.NoError(t, err)
-	const wrapper = "#!/bin/sh\nfor program; do :; done\ncase $* in %s) %s;; esac\nexec '%s' \"$@\"\n"
-	tools := t.TempDir()
-	require.NoError(t, os.WriteFile(tools+"/go", fmt.Appendf(nil, wrapper, pattern, script, realGo), 0o700))
-	t.Setenv("PATH", tools+":"+os.Getenv("PATH"))
+	const wrapper = "for program; do :; done\ncase $* in %s) %s;; esac\nexec '%s' \"$@\"\n"
+	testkit.StubCommand(t, "go", fmt.Sprintf(wrapper, pattern, script, realGo))
 }
 
 // buildCrashingProgram is a script for interceptGo.

@@ -3,7 +3,6 @@ package mutant
 import (
 	"encoding/json"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -200,9 +199,6 @@ func TestOverlayKeepsLineNumbersAndHidesSolutions(t *testing.T) {
 }
 
 func TestEditedFilesAreThoseThatTheStudentChanged(t *testing.T) {
-	if _, err := exec.LookPath("git"); err != nil {
-		t.Skip("needs git")
-	}
 	const (
 		commit = "git -c user.name=test -c user.email= commit --allow-empty -m test; "
 		stage  = "git add .; "
@@ -227,10 +223,7 @@ func TestEditedFilesAreThoseThatTheStudentChanged(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inProject(t, source)
 			// The project is a folder in the student's own repository.
-			shell := exec.Command("sh", "-ec", "git init; mkdir dbdb; mv raft dbdb; cd dbdb; "+c.commands)
-			shell.Env = []string{"PATH=" + os.Getenv("PATH")} // The user's settings could ask for a signature.
-			out, err := shell.CombinedOutput()
-			require.NoError(t, err, "%s", out)
+			testkit.RunGit(t, "git init; mkdir dbdb; mv raft dbdb; cd dbdb; "+c.commands)
 			t.Chdir("dbdb")
 
 			assert.Equal(t, c.want, EditedFiles())

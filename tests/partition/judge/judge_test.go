@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"dbdb/tests/testkit"
 )
 
 // These tests run the judge as a user does, on programs that do not start, and check the advice that the user gets.
@@ -27,8 +29,7 @@ func buildJudge(t *testing.T) func(t *testing.T, program string) judgment {
 	}
 	binary := filepath.Join(t.TempDir(), "partition.test")
 	build := exec.Command("go", "test", "-c", "-vet=off", "-o", binary, "dbdb/tests/partition")
-	out, err := build.CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	testkit.Run(t, build)
 	return func(t *testing.T, program string) judgment {
 		path := filepath.Join(t.TempDir(), "report.html")
 		out, err := exec.Command(binary, "-test.run=TestProgram", "-bin="+program, "-report="+path).CombinedOutput()

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"dbdb/tests/mutants/mutant"
+	"dbdb/tests/testkit"
 	"dbdb/tests/testkit/gotool"
 
 	"github.com/stretchr/testify/assert"
@@ -111,7 +112,6 @@ func buildMini(t *testing.T, m mutant.Mutant) (program string) {
 	program = filepath.Join(t.TempDir(), "mini")
 	overlayFile := filepath.Join(overlay, "overlay.json")
 	build := gotool.Build(t.Context(), program, "-overlay", overlayFile, "./cmd/mini")
-	out, err := build.CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	testkit.Run(t, build)
 	return program
 }

@@ -17,8 +17,7 @@ import (
 func writeGoEnv(t *testing.T, name, value string) {
 	t.Setenv("GOENV", filepath.Join(t.TempDir(), "env"))
 	t.Setenv(name, "")
-	output, err := exec.Command("go", "env", "-w", name+"="+value).CombinedOutput()
-	require.NoError(t, err, string(output))
+	testkit.Run(t, exec.Command("go", "env", "-w", name+"="+value))
 }
 
 func TestMkdirTempKnowsASettingOfGoEnv(t *testing.T) {
