@@ -21,13 +21,13 @@ func project(t *testing.T, name string) []mutant.Edit {
 	if testing.Short() {
 		t.Skip("builds dbdb with a project's edits")
 	}
-	projects, err := mutant.Load("tests/mutants/projects", []string{name})
+	m, err := mutant.Read("tests/mutants/projects", name)
 	require.NoError(t, err)
-	edited, _ := exec.Command("git", slices.Concat([]string{"diff", "--name-only", "HEAD", "--"}, projects[0].Files())...).Output()
+	edited, _ := exec.Command("git", slices.Concat([]string{"diff", "--name-only", "HEAD", "--"}, m.Files())...).Output()
 	if len(edited) > 0 {
 		t.Skipf("the project may conflict with uncommitted changes in:\n%s", edited)
 	}
-	return projects[0].Edits
+	return m.Edits
 }
 
 func requireOutcome(t *testing.T, edits []mutant.Edit, wantFailure bool, args ...string) string {
@@ -136,7 +136,7 @@ func TestWorkedExampleOfThePartitionSuiteFailsAsShown(t *testing.T) {
 	shown := regexp.MustCompile(`(?s)-diff (\S+) >.*?\n\w+ is violated \(.*?\): ([\w ]+)`).FindStringSubmatch(manual)
 	require.NotNil(t, shown)
 	name, summary := shown[1], shown[2]
-	mutants, err := mutant.Load(mutant.Catalog, []string{name})
+	m, err := mutant.Read(mutant.Catalog, name)
 	require.NoError(t, err)
-	assert.Contains(t, requireOutcome(t, mutants[0].Edits, true, checkGuarantee(mutants[0])...), summary)
+	assert.Contains(t, requireOutcome(t, m.Edits, true, checkGuarantee(m)...), summary)
 }

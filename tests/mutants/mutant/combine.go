@@ -2,9 +2,6 @@ package mutant
 
 import (
 	"fmt"
-	"go/ast"
-	"go/parser"
-	"go/token"
 	"path"
 	"path/filepath"
 	"slices"
@@ -96,19 +93,12 @@ func findBody(file, text, name string) (body, error) {
 	if err != nil {
 		return body{}, err
 	}
-	positions := token.NewFileSet()
-	tree, err := parser.ParseFile(positions, absolute, text, parser.SkipObjectResolution)
+	function, positions, err := findFunction(file, text, name)
 	if err != nil {
 		return body{}, err
 	}
-	for _, declaration := range tree.Decls {
-		function, ok := declaration.(*ast.FuncDecl)
-		if ok && FuncName(function) == name {
-			open := positions.Position(function.Body.Lbrace)
-			end := positions.Position(function.Body.Rbrace)
-			directive := fmt.Sprintf("/*line %s:%d*/", absolute, open.Line)
-			return body{span{open.Offset + 1, end.Offset}, directive, function.Type.Results != nil}, nil
-		}
-	}
-	return body{}, fmt.Errorf("%s has no function %s", file, name)
+	open := positions.Position(function.Body.Lbrace)
+	end := positions.Position(function.Body.Rbrace)
+	directive := fmt.Sprintf("/*line %s:%d*/", absolute, open.Line)
+	return body{span{open.Offset + 1, end.Offset}, directive, function.Type.Results != nil}, nil
 }

@@ -92,18 +92,26 @@ func (e Edit) scope(source string) (span, error) {
 	if e.Func == "" {
 		return span{0, len(source)}, nil
 	}
-	positions := token.NewFileSet()
-	file, err := parser.ParseFile(positions, e.File, source, parser.SkipObjectResolution)
+	function, positions, err := findFunction(e.File, source, e.Func)
 	if err != nil {
 		return span{}, err
 	}
-	for _, declaration := range file.Decls {
-		function, ok := declaration.(*ast.FuncDecl)
-		if ok && FuncName(function) == e.Func {
-			return span{positions.Position(function.Pos()).Offset, positions.Position(function.End()).Offset}, nil
+	return span{positions.Position(function.Pos()).Offset, positions.Position(function.End()).Offset}, nil
+}
+
+// findFunction parses the text of a file, and returns the function with this FuncName.
+func findFunction(file, text, name string) (*ast.FuncDecl, *token.FileSet, error) {
+	positions := token.NewFileSet()
+	tree, err := parser.ParseFile(positions, file, text, parser.SkipObjectResolution)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, declaration := range tree.Decls {
+		if function, ok := declaration.(*ast.FuncDecl); ok && FuncName(function) == name {
+			return function, positions, nil
 		}
 	}
-	return span{}, fmt.Errorf("%s has no function %s; a method is named Type.method", e.File, e.Func)
+	return nil, nil, fmt.Errorf("%s has no function %s; a method is named Type.method", file, name)
 }
 
 // FuncName returns "name" for a function, and "Type.name" for a method.
