@@ -49,8 +49,6 @@ type Delays struct {
 	// Skew, if set, replaces the jitter. The link between node1 and node2 then takes exactly the
 	// time above, and each further link takes this much longer than the one before it.
 	Skew time.Duration
-	// ClientNode, if set, is the number of the only node that is near the client. The other nodes are a link away.
-	ClientNode int
 	// Weather, if set, replaces the links between the nodes. It returns their current state.
 	Weather   func() simnet.Link
 	Firewalls map[Connection]simnet.Firewall
@@ -65,12 +63,6 @@ var ExactDelays = Delays{Link: time.Millisecond, Skew: 200 * time.Microsecond, F
 var clientHost = simnet.Host(254)
 
 func (d Delays) between(from, to netip.Addr) simnet.Link {
-	if d.ClientNode != 0 && (from == clientHost || to == clientHost) {
-		near := simnet.Host(d.ClientNode)
-		if from != near && to != near {
-			return simnet.Link{Delay: d.Link, NoJitter: true}
-		}
-	}
 	if from == clientHost || to == clientHost {
 		return simnet.Link{Delay: clientDelay, NoJitter: true}
 	}
