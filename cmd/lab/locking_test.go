@@ -6,16 +6,14 @@ import (
 	"dbdb/tests/mutants/mutant"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 )
 
 func TestSecondLockNamesTheLineOfTheFirst(t *testing.T) {
 	h := newHandout(t)
 	h.solveWith(t, findMutant(t, "1-second-lock"))
 
-	output, err := h.run("test", "-part=1", "-seeds=1")
+	output := h.fail(t, "test", "-part=1", "-seeds=1")
 
-	assert.Error(t, err)
 	assert.Regexp(t, `locks r.mu at raft.go:\d+ in \(\*Raft\).tick. Before any Unlock, it locks it again here:\s+raft.go:\d+ in \(\*Raft\).cluster`, output)
 }
 
@@ -23,9 +21,8 @@ func TestSolutionForRelease150PassesWithItsOwnMutex(t *testing.T) {
 	h := newHandout(t)
 	h.solveWith(t, findMutant(t, "second/correct/own-mutex"))
 
-	output, err := h.run("test", "-seeds=3")
+	output := h.pass(t, "test", "-seeds=3")
 
-	assert.NoError(t, err, output)
 	assert.Contains(t, output, "Not checked: what can happen between an Unlock and the next Lock")
 }
 
@@ -33,21 +30,18 @@ func TestSeedIsRepeatedWithoutPausesIfASecondMutexStopsTheClock(t *testing.T) {
 	h := newHandout(t)
 	h.solveWith(t, findMutant(t, "second/correct/outer-mutex"))
 
-	output, err := h.run("test", "-part=2", "-seeds=10")
+	output := h.pass(t, "test", "-part=2", "-seeds=10")
 
-	assert.NoError(t, err, output)
 	assert.Contains(t, output, "because a second mutex prevents pauses")
 }
 
 func TestVetPassesTheHandoutAndReportsAValueReceiver(t *testing.T) {
 	h := newHandout(t)
-	output, err := h.run("vet", ".")
-	require.NoError(t, err, output)
+	h.pass(t, "vet", ".")
 	h.solveWith(t, editOfMini("", "func (r *Raft) tick", "func (r Raft) tick"))
 
-	output, err = h.run("vet", ".")
+	output := h.fail(t, "vet", ".")
 
-	assert.Error(t, err)
 	assert.Contains(t, output, "tick passes lock by value")
 }
 
@@ -64,9 +58,8 @@ func TestRaceDetectorFindsATermThatIsReadWithoutTheMutex(t *testing.T) {
 			h.solveWith(t, m)
 			t.Setenv("CGO_ENABLED", "1")
 
-			output, err := h.run("test", "-race", "-short")
+			output := h.fail(t, "test", "-race", "-short")
 
-			assert.Error(t, err)
 			assert.Contains(t, output, "WARNING: DATA RACE")
 		})
 	}

@@ -9,7 +9,6 @@ import (
 	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 )
 
 func TestCoverageIncludesTheWorkers(t *testing.T) {
@@ -17,9 +16,8 @@ func TestCoverageIncludesTheWorkers(t *testing.T) {
 	h := newHandout(t)
 	h.solve(t, mini, mutant.Mutant{})
 
-	output, err := h.run("test", "-cover", "-part=2", "-seeds=2")
+	output := h.pass(t, "test", "-cover", "-part=2", "-seeds=2")
 
-	require.NoError(t, err, output)
 	assert.Regexp(t, `coverage: [1-9]\d\.\d%`, output)
 }
 
@@ -37,8 +35,7 @@ func TestWorkerEndsIfItCannotWriteItsResult(t *testing.T) {
 			log.Fatal("my log is full")
 		}`)
 
-	output, err := h.run("test", "-part=1", "-seeds=1", "-timeout=1m")
+	output := h.fail(t, "test", "-part=1", "-seeds=1", "-timeout=1m")
 
-	require.Error(t, err)
 	assert.Regexp(t, `Broken rule: .*\n.*the lab cannot continue: .*no space left on device`, output)
 }

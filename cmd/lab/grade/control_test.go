@@ -60,9 +60,8 @@ func TestControlFindsARaceDetectorThatCannotStart(t *testing.T) {
 	folder := newCorrectStudent(t)
 	interceptGo(t, "*-race=true*", buildCrashingProgram)
 
-	r, err := grade(t.Context(), folder, firstPart)
+	r := mustGrade(t, folder, firstPart)
 
-	require.NoError(t, err)
 	assert.EqualValues(t, 25, r.Score)
 	assert.Regexp(t, "Not checked: data races.*cannot map memory", r.Output)
 }
@@ -86,9 +85,8 @@ func TestControlLetsADataRaceCount(t *testing.T) {
 		var shared int
 		func init() { go func() { shared++ }(); time.Sleep(time.Millisecond); shared++ }`)
 
-	r, err := grade(t.Context(), folder, firstPart)
+	r := mustGrade(t, folder, firstPart)
 
-	require.NoError(t, err)
 	require.NotContains(t, r.Output, "Not checked")
 	assert.Equal(t, []float64{10, 0}, scores(r))
 	assert.Contains(t, r.Tests[1].Output, "No data races")
@@ -106,9 +104,8 @@ func TestControlRunsOnceAndLetsAStudentsOwnFailureCount(t *testing.T) {
 			log := filepath.Join(t.TempDir(), "log")
 			interceptGo(t, "run*", "echo handout >>'"+log+"'")
 
-			r, err := grade(t.Context(), folder, firstPart)
+			r := mustGrade(t, folder, firstPart)
 
-			require.NoError(t, err)
 			assert.Zero(t, r.Score)
 			assert.Contains(t, fmt.Sprint(r), message)
 			handouts := testkit.ReadFile(t, log)
@@ -122,9 +119,8 @@ func TestControlForgivesABuildThatFailsOnce(t *testing.T) {
 	marker := filepath.Join(t.TempDir(), "failed")
 	interceptGo(t, "test*", "mkdir '"+marker+"' 2>/dev/null && exit 1")
 
-	r, err := grade(t.Context(), folder, firstPart)
+	r := mustGrade(t, folder, firstPart)
 
-	require.NoError(t, err)
 	assert.EqualValues(t, 25, r.Score)
 }
 
@@ -139,9 +135,8 @@ func TestControlIsNotNeededForAWorkerThatIsKilledOnce(t *testing.T) {
 			}
 		}`, marker))
 
-	r, err := grade(t.Context(), folder, firstPart)
+	r := mustGrade(t, folder, firstPart)
 
-	require.NoError(t, err)
 	assert.DirExists(t, marker)
 	assert.EqualValues(t, 25, r.Score)
 }
