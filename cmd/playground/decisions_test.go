@@ -9,11 +9,10 @@ import (
 // These tests check how the page draws decisions and waves. decisionoracle_test.go checks that the decisions are true.
 
 // marked lists the elements that match a selector in the logs, each as its server and its index.
-func (v visitor) marked(selector string) (places []string) {
+func (v visitor) marked(selector string) []string {
 	v.t.Helper()
-	v.Read("[...document.querySelectorAll('#servers "+selector+"')].map((e) => "+
-		"e.closest('.band').dataset.server + ' ' + e.closest('.cell').querySelector('i').textContent)", &places)
-	return places
+	return v.Value[[]string]("[...document.querySelectorAll('#servers " + selector + "')].map((e) => " +
+		"e.closest('.band').dataset.server + ' ' + e.closest('.cell').querySelector('i').textContent)")
 }
 
 func TestConsistencyCheckOutlinesBothEntries(t *testing.T) {
@@ -102,12 +101,11 @@ func TestAllPanesShowTheSameWave(t *testing.T) {
 	v := visit(t, serveHere(t)+beforeWaves)
 	v.click("[data-pane=why]")
 	v.click("[data-inspect=n1] .name")
-	var panes []string
 
 	v.Click("#on")
 	v.Await(`document.querySelector('.in-waves .decision b') &&
 		(window.panes = ['#ring', '#servers', '#state', '#events', '#telling'].map((id) => document.querySelector(id).textContent))`)
-	v.Read("window.panes", &panes)
+	panes := v.Value[[]string]("window.panes")
 
 	assert.Contains(t, panes[1], "n2 votes for n1")
 	for _, text := range panes {
@@ -120,7 +118,7 @@ func TestAllPanesShowTheSameWave(t *testing.T) {
 func TestNextSkipsToTheResultOfWaves(t *testing.T) {
 	v := visit(t, serveHere(t)+beforeWaves+"/crash+n1")
 
-	v.Read("[0, 1].forEach(() => document.querySelector('#on').click()), true", new(bool))
+	v.Run("[0, 1].forEach(() => document.querySelector('#on').click())")
 	v.Await("'ready' in document.body.dataset")
 
 	assert.False(t, v.sees(".in-waves"))

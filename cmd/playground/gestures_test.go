@@ -13,10 +13,9 @@ import (
 const electedLeader = "#free/2/cluster+5/timeout+n1/settle"
 
 // script returns the commands of the play.
-func (v visitor) script() (commands []string) {
+func (v visitor) script() []string {
 	v.t.Helper()
-	v.Read("import('./play.js').then(({ play }) => play.film.steps.map((step) => step.cmd))", &commands)
-	return commands
+	return v.Value[[]string]("import('./play.js').then(({ play }) => play.film.steps.map((step) => step.cmd))")
 }
 
 // movesOf returns the commands that a gesture adds to the script.
@@ -31,7 +30,7 @@ func (v visitor) movesOf(gesture func()) []string {
 // tap touches a point, and returns once the browser has turned that into a click.
 func (v visitor) tap(x, y float64) {
 	v.t.Helper()
-	v.value("window.isTapped = false, addEventListener('click', () => { isTapped = true }, { once: true }), ''")
+	v.Run("window.isTapped = false, addEventListener('click', () => { isTapped = true }, { once: true })")
 	v.Tap(x, y)
 	v.Await("isTapped")
 	v.await()
@@ -42,9 +41,9 @@ func (v visitor) tap(x, y float64) {
 func (v visitor) pressByScreenReader(selector string) {
 	v.t.Helper()
 	const send = "document.querySelector(%q).dispatchEvent(new %s(%q, { bubbles: true, cancelable: true, detail: 1 }))"
-	v.Read(fmt.Sprintf(send, selector, "MouseEvent", "mousedown"), new(bool))
-	v.Read(fmt.Sprintf(send, selector, "MouseEvent", "mouseup"), new(bool))
-	v.Read(fmt.Sprintf(send, selector, "PointerEvent", "click"), new(bool))
+	v.Run(fmt.Sprintf(send, selector, "MouseEvent", "mousedown"))
+	v.Run(fmt.Sprintf(send, selector, "MouseEvent", "mouseup"))
+	v.Run(fmt.Sprintf(send, selector, "PointerEvent", "click"))
 	v.await()
 }
 
@@ -80,12 +79,12 @@ func TestUnfinishedGesturesMakeNoMove(t *testing.T) {
 		"a release outside the window": func() { v.Drag(x, y, -40, y) },
 		"a press during which the picture moves": func() {
 			v.BeginDrag("left", left, y, left, y)
-			v.value("document.querySelector('#ring').style.translate = '200px', ''")
+			v.Run("document.querySelector('#ring').style.translate = '200px'")
 			v.EndDrag("left", left, y)
-			v.value("document.querySelector('#ring').style.translate = '', ''")
+			v.Run("document.querySelector('#ring').style.translate = ''")
 		},
 		"a held Enter on a link": func() {
-			v.Read("document.querySelector('.link').dispatchEvent(new KeyboardEvent('keydown', { bubbles: true, key: 'Enter', repeat: true }))", new(bool))
+			v.Run("document.querySelector('.link').dispatchEvent(new KeyboardEvent('keydown', { bubbles: true, key: 'Enter', repeat: true }))")
 		},
 		"a click that dismisses a menu": func() {
 			v.Click("[data-menu=n2]")
@@ -95,8 +94,8 @@ func TestUnfinishedGesturesMakeNoMove(t *testing.T) {
 		// The browser sends no click for such a finger.
 		"a finger that stops a scrolling page": func() {
 			const touch = "document.querySelector('#on').dispatchEvent(new PointerEvent(%q, { bubbles: true, pointerType: 'touch', isPrimary: true }))"
-			v.Read(fmt.Sprintf(touch, "pointerdown"), new(bool))
-			v.Read(fmt.Sprintf(touch, "pointerup"), new(bool))
+			v.Run(fmt.Sprintf(touch, "pointerdown"))
+			v.Run(fmt.Sprintf(touch, "pointerup"))
 		},
 	} {
 		assert.Empty(t, v.movesOf(gesture), name)
@@ -158,7 +157,7 @@ func TestMenuStaysOpenUntilAMoveIsChosen(t *testing.T) {
 	v.Resize(390, 664)
 	v.UseFinger()
 	v.Await("document.querySelector('#servers .actions > button') === null") // A phone has all moves in the menus.
-	v.value("document.querySelector('[data-menu=n2]').scrollIntoView({ block: 'center' }), ''")
+	v.Run("document.querySelector('[data-menu=n2]').scrollIntoView({ block: 'center' })")
 	v.tap(v.Find("[data-menu=n2]").Centre())
 
 	v.Press("ArrowRight") // The clock runs to the next event.
@@ -175,7 +174,7 @@ func TestMenuOpensAlthoughItIsRedrawnDuringTheClick(t *testing.T) {
 	x, y := v.Find("[data-menu=n2]").Centre()
 
 	v.BeginDrag("left", x, y, x, y)
-	v.value("dispatchEvent(new Event('resize')), ''")
+	v.Run("dispatchEvent(new Event('resize'))")
 	v.EndDrag("left", x, y)
 
 	assert.True(t, v.sees("details[open] [data-menu=n2]"))

@@ -7,11 +7,10 @@ import (
 )
 
 // inspected returns the values in the inspector, by their names.
-func (v visitor) inspected() (values map[string]string) {
+func (v visitor) inspected() map[string]string {
 	v.t.Helper()
-	v.Read(`Object.fromEntries([...document.querySelectorAll('#inspector tr')].map(({ cells: [name, value] }) =>
-		[name.textContent, value.textContent.replaceAll('\u00a0', ' ')]))`, &values)
-	return values
+	return v.Value[map[string]string](`Object.fromEntries([...document.querySelectorAll('#inspector tr')].map(({ cells: [name, value] }) =>
+		[name.textContent, value.textContent.replaceAll('\u00a0', ' ')]))`)
 }
 
 func TestClickOnALeaderShowsTheStateOfFigure2(t *testing.T) {

@@ -28,7 +28,7 @@ func TestPastedTableKeepsItsIndexes(t *testing.T) {
 	v.awaitText("#notes", "Line 1 is read as a row of indexes")
 	assert.Regexp(t, `^index\s+10\s+11\s+12\s+S1\s+3\s+crash\s+S2\s+3\s+3\s+4\s`, v.Text("#marked"))
 	assert.Contains(t, v.Text("#fates"), "Entry 12 (term 4) can still be overwritten, or committed.")
-	assert.Equal(t, v.Text("#logs"), visit(t, v.value("location.href")).Text("#logs"))
+	assert.Equal(t, v.Text("#logs"), visit(t, v.Value[string]("location.href")).Text("#logs"))
 
 	v.Click("#repairs a")
 	v.awaitText("#telling", "S2 wins term 7")
@@ -47,8 +47,7 @@ func TestPastedTableKeepsItsServersAndCommands(t *testing.T) {
 
 func TestFiguresGetAHistory(t *testing.T) {
 	v := visit(t, serveHere(t)+"#logs")
-	var links []string
-	v.Read("[...document.querySelectorAll('#examples a')].map((a) => a.hash)", &links)
+	links := v.Value[[]string]("[...document.querySelectorAll('#examples a')].map((a) => a.hash)")
 	assert.NotEmpty(t, links)
 	for _, link := range links {
 		v.follow(link)

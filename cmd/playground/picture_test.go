@@ -10,11 +10,10 @@ import (
 )
 
 // clients returns the text on the clients' cards, by their outcome.
-func (v visitor) clients() (cards map[string]string) {
+func (v visitor) clients() map[string]string {
 	v.t.Helper()
-	v.Read(`Object.fromEntries([...document.querySelectorAll('#ring .client')].map((client) =>
-		[client.classList[1], [...client.querySelectorAll('text')].map((text) => text.textContent).join(', ')]))`, &cards)
-	return cards
+	return v.Value[map[string]string](`Object.fromEntries([...document.querySelectorAll('#ring .client')].map((client) =>
+		[client.classList[1], [...client.querySelectorAll('text')].map((text) => text.textContent).join(', ')]))`)
 }
 
 func TestAWriteEndsInOneOfThreeOutcomes(t *testing.T) {
@@ -66,8 +65,7 @@ func TestDropAnInspectedMessage(t *testing.T) {
 
 func TestLessonsDrawTimersWhereTheyDecide(t *testing.T) {
 	v := visit(t, serveHere(t)+"#lessons/01-a-majority-elects-a-leader")
-	var areLow []bool
-	v.Read("[...document.querySelectorAll('.timer')].map((timer) => timer.matches('.low'))", &areLow)
+	areLow := v.Value[[]bool]("[...document.querySelectorAll('.timer')].map((timer) => timer.matches('.low'))")
 	assert.Equal(t, []bool{true, false, false}, areLow, "n1 is about to time out")
 	v.click("#on")
 	assert.False(t, v.sees(".timer"))
@@ -80,14 +78,13 @@ func TestOnAPhone(t *testing.T) {
 	v.Find("#common [data-cmd='set n3 x=1']")
 	assert.Equal(t, ring, v.Find("#ring"), "the write button is on the screen with the ring")
 
-	var touchAction string
-	v.Read(`(() => {
+	touchAction := v.Value[string](`(() => {
 		const ring = document.querySelector('#ring')
 		for (const [type, clientY] of [['pointerdown', 100], ['pointermove', 250], ['pointerup', 380]]) {
 			ring.dispatchEvent(new PointerEvent(type, { pointerType: 'touch', bubbles: true, clientX: 230, clientY }))
 		}
 		return getComputedStyle(ring).touchAction
-	})()`, &touchAction)
+	})()`)
 	v.await()
 	assert.Equal(t, "auto", touchAction, "a swipe scrolls")
 	assert.False(t, v.sees(".link.cut"), "a swipe does not partition")
@@ -95,7 +92,7 @@ func TestOnAPhone(t *testing.T) {
 	assert.True(t, v.isOnScreen("#commentary li"), "the newest line is on the screen with the ring")
 	v.checkHeaderFits()
 
-	v.Read("location.hash = '#lessons/08-figure-8', scrollTo(0, 0), true", new(bool))
+	v.Run("location.hash = '#lessons/08-figure-8', scrollTo(0, 0)")
 	v.Await("document.querySelector('#title').textContent === 'Figure 8'")
 	assert.True(t, v.isOnScreen("#telling"))
 	assert.True(t, v.isOnScreen("[data-server=n5] .log"), "the logs are on the screen with the story")
@@ -112,18 +109,16 @@ func TestOnAPhone(t *testing.T) {
 func (v visitor) checkHeaderFits() {
 	v.t.Helper()
 	for _, selector := range []string{"#title", "#stage header"} {
-		var hidden int
-		v.Read("((e) => e.scrollWidth - e.clientWidth)(document.querySelector('"+selector+"'))", &hidden)
+		hidden := v.Value[int]("((e) => e.scrollWidth - e.clientWidth)(document.querySelector('" + selector + "'))")
 		assert.Zero(v.t, hidden, "%s: pixels of %s are cut off", v.Text("#title"), selector)
 	}
 }
 
 // isOnScreen reports whether an element can be seen without scrolling.
-func (v visitor) isOnScreen(selector string) (isVisible bool) {
+func (v visitor) isOnScreen(selector string) bool {
 	v.t.Helper()
-	v.Read(`((e, { x, width, top, bottom } = e.getBoundingClientRect()) =>
-		[top + 2, bottom - 2].every((y) => e.contains(document.elementFromPoint(x + width / 2, y))))(document.querySelector('`+selector+`'))`, &isVisible)
-	return isVisible
+	return v.Value[bool](`((e, { x, width, top, bottom } = e.getBoundingClientRect()) =>
+		[top + 2, bottom - 2].every((y) => e.contains(document.elementFromPoint(x + width / 2, y))))(document.querySelector('` + selector + `'))`)
 }
 
 // Each line of a file has a link, and the state that its release showed for it.
@@ -138,13 +133,12 @@ func checkLinks(t *testing.T, file string) {
 	v := visit(t, serveHere(t)+"#free/0/cluster+3")
 	for line := range strings.Lines(text) {
 		link, want, _ := strings.Cut(strings.TrimSpace(line), " ")
-		var got string
-		v.Read(`import('./play.js').then(async ({ openAddress, play }) => {
-			await openAddress("`+link+`")
+		got := v.Value[string](`import('./play.js').then(async ({ openAddress, play }) => {
+			await openAddress("` + link + `")
 			const { servers, way, cuts, clock } = play.film.steps[play.at]
 			const states = servers.map((s) => s.role + '@' + s.term + ' log ' + s.log.map((e) => e.t) + ' commit ' + s.commit)
 			return [...states, way.length + ' messages', cuts.length + ' cuts', clock + ' ticks'].join('; ')
-		})`, &got)
+		})`)
 		assert.Equal(t, want, got, link)
 	}
 }
@@ -162,7 +156,7 @@ func TestFirstLessonsDrawNothingBeforeTheyExplainIt(t *testing.T) {
 	told := ""
 	for v.Text("#title") != "One write" {
 		told += strings.ToLower(v.Text("#telling"))
-		picture := v.value(drawn)
+		picture := v.Value[string](drawn)
 		for _, word := range words {
 			isUnexplained := strings.Contains(picture, word) && !strings.Contains(told, word)
 			assert.False(t, isUnexplained, "%s %s draws %q", v.Text("#title"), v.Text("#count"), word)
@@ -207,8 +201,7 @@ func TestFreePlayHasTheLayoutOfTheLessons(t *testing.T) {
 	address := serveHere(t)
 	for _, servers := range []string{"3", "7"} {
 		v := visit(t, address+"#free/2/cluster+"+servers+"/timeout+n1/settle")
-		var pixels float64
-		v.Read("parseFloat(getComputedStyle(document.querySelector('.cell small')).fontSize)", &pixels)
+		pixels := v.Value[float64]("parseFloat(getComputedStyle(document.querySelector('.cell small')).fontSize)")
 
 		assert.GreaterOrEqual(t, pixels, 15.0, "the type of an entry's term")
 		assert.Less(t, v.Find("#now").Y, 300.0, "the logs follow the text")

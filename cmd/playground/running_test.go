@@ -9,11 +9,10 @@ import (
 )
 
 // awaitLeader returns the name of the leader, once there is one.
-func (v visitor) awaitLeader() (name string) {
+func (v visitor) awaitLeader() string {
 	v.t.Helper()
 	v.Await("document.querySelector('#servers .leader') !== null")
-	v.Read("document.querySelector('#servers .leader').dataset.server", &name)
-	return name
+	return v.Value[string]("document.querySelector('#servers .leader').dataset.server")
 }
 
 func TestWatchAFailover(t *testing.T) { watchAFailover(t, serveHere(t)) }
@@ -44,13 +43,12 @@ func watchAFailover(t *testing.T, address string) {
 	assert.Contains(t, v.Text("#servers [data-server="+second+"]"), "candidate")
 
 	v.click("#copy")
-	var link, picture, samePicture string
-	v.Read("location.href", &link)
-	v.Read("document.querySelector('#ring').innerHTML", &picture)
+	link := v.Value[string]("location.href")
+	picture := v.Value[string]("document.querySelector('#ring').innerHTML")
 	other := visit(t, link)
 	other.click("[data-pane=why]")
 	other.Await(showsTheRule)
-	other.Read("document.querySelector('#ring').innerHTML", &samePicture)
+	samePicture := other.Value[string]("document.querySelector('#ring').innerHTML")
 	assert.Equal(t, picture, samePicture)
 	for _, part := range []string{"#count", "#now", "#events", "#code", "#toggle"} {
 		assert.Equal(t, v.Text(part), other.Text(part))
@@ -68,8 +66,8 @@ const recording = "cluster+3+random-timeouts/timeout+n1/run+9/set+n1+x=1/run+5/s
 
 func TestReplayReachesTheRecordedStateUnlessTheViewerActs(t *testing.T) {
 	v := visit(t, serveHere(t)+"#run/8/"+recording)
-	state := func() (all string) {
-		v.Read("document.querySelector('#ring').textContent", &all)
+	state := func() string {
+		all := v.Value[string]("document.querySelector('#ring').textContent")
 		return all + v.Text("#servers") + v.Text("#count") + v.Text(".headline")
 	}
 	recorded := state()
@@ -104,8 +102,7 @@ func TestReducedMotionMovesNothingBetweenTicks(t *testing.T) {
 	v := visit(t, serveHere(t)+"#run/0/cluster+5+random-timeouts")
 	v.Prefer("prefers-reduced-motion", "reduce")
 	v.Click("#toggle")
-	var pictures int
-	v.Read(`(async () => {
+	pictures := v.Value[int](`(async () => {
 		const times = new Set(), pictures = new Set()
 		while (times.size < 3) {
 			await new Promise(requestAnimationFrame)
@@ -113,6 +110,6 @@ func TestReducedMotionMovesNothingBetweenTicks(t *testing.T) {
 			pictures.add(document.querySelector('#ring').innerHTML)
 		}
 		return pictures.size
-	})()`, &pictures)
+	})()`)
 	assert.Equal(t, 3, pictures)
 }

@@ -16,14 +16,12 @@ func (p *Page) CheckAccess() {
 	p.checkNames()
 	for _, scheme := range []string{"light", "dark"} {
 		p.Prefer("prefers-color-scheme", scheme)
-		var pale []string
-		p.Read(paleText, &pale)
+		pale := p.Value[[]string](paleText)
 		assert.Empty(p.t, pale, "text with little contrast, %s", scheme)
 	}
 	for _, size := range sizes {
 		p.Resize(size[0], size[1])
-		var wide []string
-		p.Read(tooWide, &wide)
+		wide := p.Value[[]string](tooWide)
 		assert.Empty(p.t, wide, "wider than a window of %v", size)
 	}
 	p.Resize(1280, 800)
@@ -62,8 +60,7 @@ func (p *Page) checkNames() {
 			buttons[spoken] = html
 		}
 	}
-	var symbols []string
-	p.Read(bareSymbols, &symbols)
+	symbols := p.Value[[]string](bareSymbols)
 	assert.Empty(p.t, symbols, "drawn symbols that have no name")
 }
 

@@ -23,7 +23,7 @@ func (p *Page) CheckForcedColors(selectors ...string) {
 }
 
 // backgrounds describes what is painted behind each match of a selector, which may end with ::before.
-func (p *Page) backgrounds(selector string) (paints []string) {
+func (p *Page) backgrounds(selector string) []string {
 	p.t.Helper()
 	const describe = `(() => {
 		const [selector, pseudoElement] = %q.split(/(?=::)/)
@@ -32,6 +32,5 @@ func (p *Page) backgrounds(selector string) (paints []string) {
 			return [backgroundColor, backgroundImage, boxShadow].join(' ')
 		})
 	})()`
-	p.Read(fmt.Sprintf(describe, selector), &paints)
-	return paints
+	return p.Value[[]string](fmt.Sprintf(describe, selector))
 }

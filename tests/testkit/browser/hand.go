@@ -42,7 +42,7 @@ func (a Place) Has(x, y float64) bool {
 }
 
 // Find scrolls to an element and returns its place. The test fails if something covers its centre.
-func (p *Page) Find(selector string) (at Place) {
+func (p *Page) Find(selector string) Place {
 	p.t.Helper()
 	const find = `(() => {
 		const element = document.querySelector(%[1]q)
@@ -53,8 +53,7 @@ func (p *Page) Find(selector string) (at Place) {
 		if (!element.contains(top)) throw new Error(%[1]q + ' is covered by ' + top?.outerHTML.slice(0, 200))
 		return { x, y, width, height }
 	})()`
-	p.Read(fmt.Sprintf(find, selector), &at)
-	return at
+	return p.Value[Place](fmt.Sprintf(find, selector))
 }
 
 // Click presses and releases the mouse on an element.
@@ -72,8 +71,7 @@ func (p *Page) Activate(selector string) {
 		element.focus()
 		return element === document.activeElement
 	})()`
-	var hasFocus bool
-	p.Read(fmt.Sprintf(focus, selector), &hasFocus)
+	hasFocus := p.Value[bool](fmt.Sprintf(focus, selector))
 	require.True(p.t, hasFocus, "%s must accept the focus", selector)
 	p.Press("Enter")
 }
