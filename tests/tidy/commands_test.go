@@ -89,9 +89,9 @@ func TestLintCommandsCanBePastedIntoZsh(t *testing.T) {
 func TestLintToolsBuildThroughOneFunction(t *testing.T) {
 	lintRoot(t, "Build the program with gotool.Build.")
 	plainBuild := regexp.MustCompile(`"go", +"build"`)
-	walk(t, func(path string) {
-		if strings.HasSuffix(path, ".go") && !strings.HasPrefix(path, "tests/testkit/gotool/") {
+	for _, path := range ourFiles(t, ".go") {
+		if !strings.HasPrefix(path, "tests/testkit/gotool/") {
 			assert.False(t, plainBuild.MatchString(testkit.ReadFile(t, path)), "%s must call gotool.Build", path)
 		}
-	})
+	}
 }

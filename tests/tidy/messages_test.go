@@ -44,17 +44,14 @@ func TestLintChecksLookForExistingMessages(t *testing.T) {
 	lintRoot(t, "Give that call of Phrase the current file and wording of its message.")
 	call := regexp.MustCompile(`testkit\.Phrase\((?:"([^"]+)", "([^"]+)"\))?`)
 	calls := 0
-	walk(t, func(path string) {
-		if !strings.HasSuffix(path, ".go") {
-			return
-		}
+	for _, path := range ourFiles(t, ".go") {
 		for _, match := range call.FindAllStringSubmatch(testkit.ReadFile(t, path), -1) {
 			calls++
 			file, phrase := match[1], match[2]
 			require.NotEmpty(t, file, "%s must call Phrase with two string literals, on one line", path)
 			assert.True(t, hasMessage(t, file, phrase), "%s looks for %q, but no string in %s has that phrase", path, phrase, file)
 		}
-	})
+	}
 	assert.NotZero(t, calls)
 }
 

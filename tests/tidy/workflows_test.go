@@ -1,11 +1,9 @@
 package tidy
 
 import (
-	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 
 	"dbdb/tests/testkit"
 )
@@ -14,10 +12,7 @@ import (
 func TestLintWorkflowsInstallTheNewestPatchOfOurGo(t *testing.T) {
 	lintRoot(t, "Give the workflow the version in go.mod, without its patch number.")
 	ours := matches(`(?m)^go (\d+\.\d+)`, testkit.ReadFile(t, "go.mod"))
-	workflows, err := filepath.Glob(".github/workflows/[^.]*.yml")
-	require.NoError(t, err)
-	require.NotEmpty(t, workflows)
-	for _, path := range workflows {
+	for _, path := range glob(t, ".github/workflows/[^.]*.yml") {
 		installed := matches(`(?:go-version(?:-file)?: "?|image: golang:)([\w.]+)`, testkit.ReadFile(t, path))
 		assert.Equal(t, ours, installed, path)
 	}
