@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dbdb/cmd/dbdb/dbdbtest"
+	"dbdb/cmd/dbdb/internal/httpclient"
 	"dbdb/cmd/dbdb/internal/server"
 
 	"github.com/stretchr/testify/assert"
@@ -61,7 +62,7 @@ func TestOperatorReachesASurvivorFromTheStartOfAnOutage(t *testing.T) {
 		for range 8 {
 			time.Sleep(250 * time.Millisecond)
 			begin := time.Now()
-			assert.Equal(t, "ok\n", survivor.ask(Access{}, "/healthz"))
+			assert.Equal(t, "ok\n", survivor.ask(httpclient.Client{}, "/healthz"))
 			assert.Contains(t, survivor.ok("export", "--stale"), `"key":"x"`)
 			assert.Less(t, time.Since(begin), 100*time.Millisecond)
 		}

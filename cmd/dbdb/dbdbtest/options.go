@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"dbdb/cmd/dbdb/internal/server"
-	"dbdb/cmd/dbdb/internal/tokens"
 	"dbdb/raft/wal"
 )
 
@@ -26,9 +25,7 @@ func RequestTimeout(d time.Duration) Option {
 // Unlike with that flag, any word may be a token, such as "admin".
 func TokenFile(t testing.TB, path string) Option {
 	return func(cfg *server.Config) {
-		var err error
-		cfg.Client.Tokens, err = tokens.Open(path)
-		if err != nil {
+		if err := cfg.Client.ReadTokens(path); err != nil {
 			t.Fatalf("dbdbtest: invalid TokenFile: %v", err)
 		}
 	}

@@ -43,7 +43,6 @@ func misuse(format string, args ...any) error { return cli.Misuse(shortUsage, fo
 
 // specs are the flags of a node, in the order of the usage text.
 func (o *options) specs() []cli.Flag {
-	access := (*commands.Access)(&o.Client)
 	specs := []cli.Flag{
 		{Name: "node-id", Value: "<id>", Help: "a unique name for this node, such as node1", Set: cli.Parsed(&o.NodeID, nodeName)},
 		{Name: "raft-port", Value: "<port>", Help: "port for peer traffic", Set: cli.Parsed(&o.RaftPort, port)},
@@ -72,7 +71,7 @@ func (o *options) specs() []cli.Flag {
 			Help: "allow a --bind other than loopback without both --cluster-key and\n--token-file; whoever reaches the node may then destroy the data"},
 		{Name: "tls-cert", Value: "<file>", Help: "serve HTTPS with this certificate, and use HTTPS for requests to\nother nodes", Set: cli.Text(&o.tlsCert)},
 		{Name: "tls-key", Value: "<file>", Help: "private key for --tls-cert", Set: cli.Text(&o.tlsKey)},
-		{Name: "tls-ca", Value: "<file>", Help: "use HTTPS for requests to other nodes, and trust this CA certificate\ninstead of the system's", Set: redact.File(access.Trust)},
+		{Name: "tls-ca", Value: "<file>", Help: "use HTTPS for requests to other nodes, and trust this CA certificate\ninstead of the system's", Set: redact.File(o.Client.Trust)},
 		{Name: "join-timeout", Value: "<duration>", Help: "how long to retry a join (default 60s)", Set: cli.Parsed(&o.JoinTimeout, duration(1, "it must be a positive duration, such as 60s"))},
 		{Name: "stop-delay", Value: "<duration>", Set: cli.Parsed(&o.StopDelay, duration(0, "it must be a duration, such as 10s")),
 			Help: "how long to keep serving after SIGTERM while /readyz returns 503,\nso that load balancers drain the node (default 0s)"},

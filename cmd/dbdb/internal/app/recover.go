@@ -22,7 +22,7 @@ its report cannot be printed.
 func recoverCommand(ctx context.Context, sockets Network, s cli.Streams) commands.Command {
 	var path, name, from string
 	var yes, evenIfRemoved bool
-	var to commands.Access
+	var peers httpclient.Client
 	const usage = " --data-dir <path> [--node-id <id>] [--from <file>] [--yes]"
 	flags := []cli.Flag{
 		{Name: "data-dir", Value: "<path>", Help: "data directory of a stopped node; with --from, one that has no log", Set: cli.Text(&path)},
@@ -43,7 +43,6 @@ func recoverCommand(ctx context.Context, sockets Network, s cli.Streams) command
 		case from != "":
 			return restore(ctx, from, s, recovery.Config{DataDir: path, NodeID: name, Confirmed: yes, Out: stdout})
 		}
-		peers := httpclient.Client(to)
 		if sockets.Dial != nil {
 			peers = peers.WithDial(sockets.Dial)
 		}
@@ -57,7 +56,7 @@ func recoverCommand(ctx context.Context, sockets Network, s cli.Streams) command
 		End:     usage,
 		Details: recovery.Help + recoverExitCodes,
 		Own:     flags,
-		Late:    to.Flags(),
+		Late:    commands.AccessFlags(&peers),
 		IsWrite: true,
 		Local:   run,
 	}

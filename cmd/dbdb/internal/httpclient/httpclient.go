@@ -13,6 +13,7 @@ import (
 	"net"
 	"net/http"
 
+	"dbdb/cmd/dbdb/internal/pemfile"
 	"dbdb/cmd/dbdb/internal/tokens"
 	"dbdb/httpapi/client"
 	"dbdb/kvstore/api"
@@ -34,6 +35,26 @@ type Client struct {
 }
 
 var defaultClient = Client{}.WithDial(Dial)
+
+// ReadTokens loads the token file with which requests are authenticated.
+func (c *Client) ReadTokens(path string) (err error) {
+	c.Tokens, err = tokens.Open(path)
+	return err
+}
+
+// Trust enables HTTPS, and trusts the CA certificates in a PEM file.
+func (c *Client) Trust(path string) error {
+	text, err := pemfile.Read(path)
+	if err != nil {
+		return err
+	}
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(text) {
+		return errors.New("the file has no certificate")
+	}
+	*c = c.WithTLS(&tls.Config{RootCAs: roots})
+	return nil
+}
 
 // WithTLS returns a client that uses HTTPS.
 func (c Client) WithTLS(config *tls.Config) Client {
@@ -67,11 +88,7 @@ func (c Client) Config() client.Config {
 }
 
 // Response is a complete HTTP response.
-type Response struct {
-	Status int
-	Header http.Header
-	Body   []byte
-}
+type Response client.Response
 
 // Refuses reports whether the same request would fail again, at any node.
 func (r Response) Refuses() bool { return r.Status/100 == 4 && r.Status != http.StatusTooManyRequests }
@@ -96,7 +113,7 @@ func (c Client) Send(ctx context.Context, addr string, r client.Request) (Respon
 		r.Header = http.Header{"Authorization": {"Bearer " + c.Tokens.ForNode()}}
 	}
 	resp, err := cmp.Or(c.sender, defaultClient.sender).Send(ctx, addr, r)
-	return Response{resp.Status, resp.Header, resp.Body}, explainUnknownCA(err)
+	return Response(resp), explainUnknownCA(err)
 }
 
 var errUnknownCA = errors.New("x509: certificate signed by unknown authority: pass that CA's certificate as --tls-ca")
