@@ -23,18 +23,12 @@ type ownerFS struct {
 	warn     func()
 }
 
-func newOwnerFS(old fs.FileInfo, cfg Config) ownerFS {
-	ids := old.Sys().(*syscall.Stat_t)
-	warn := sync.OnceFunc(func() {
-		fmt.Fprintf(cfg.Out, "Warning: the new files did not get the owner of the old ones. Before you start the node, run: chown -R %d:%d %s\n",
-			ids.Uid, ids.Gid, usertext.ShellQuote(cfg.DataDir))
-	})
-	return ownerFS{uid: int(ids.Uid), gid: int(ids.Gid), warn: warn}
-}
-
-// inheritingFS is the file system of a restore that runs as root. There may be no old files, so the owner is that of
+// fileSystem returns an ownerFS if this process runs as root. A restore may find no old files, so the owner is that of
 // the nearest path that exists: the identity, the data directory, or a folder above it.
-func inheritingFS(cfg Config) wal.FS {
+func (cfg Config) fileSystem() wal.FS {
+	if os.Geteuid() != 0 {
+		return wal.OS{}
+	}
 	path := filepath.Join(cfg.DataDir, "identity.json")
 	for isMissing(path) && path != filepath.Dir(path) {
 		path = filepath.Dir(path)
@@ -43,7 +37,12 @@ func inheritingFS(cfg Config) wal.FS {
 	if err != nil {
 		return wal.OS{} // Opening the directory explains the error.
 	}
-	return newOwnerFS(nearest, cfg)
+	ids := nearest.Sys().(*syscall.Stat_t)
+	warn := sync.OnceFunc(func() {
+		fmt.Fprintf(cfg.Out, "Warning: the new files did not get the owner of the old ones. Before you start the node, run: chown -R %d:%d %s\n",
+			ids.Uid, ids.Gid, usertext.ShellQuote(cfg.DataDir))
+	})
+	return ownerFS{uid: int(ids.Uid), gid: int(ids.Gid), warn: warn}
 }
 
 func (o ownerFS) Create(name string) (wal.File, error) {

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 
 	"dbdb/cmd/dbdb/internal/backup"
 	"dbdb/cmd/dbdb/internal/replay"
@@ -48,11 +47,7 @@ func Restore(ctx context.Context, cfg Config, in io.Reader) error {
 	if err := r.checkConfirmed(ctx); err != nil {
 		return err
 	}
-	var fsys wal.FS = wal.OS{}
-	if os.Geteuid() == 0 {
-		fsys = inheritingFS(cfg)
-	}
-	return r.write(fsys)
+	return r.write(cfg.fileSystem())
 }
 
 // read loads the whole backup before anything is written, so that a damaged file creates nothing.
@@ -157,8 +152,7 @@ func (r *restoration) install(dir *wal.Dir) error {
 	}
 	self := raft.Member{ID: dir.Identity().NodeID(), Role: raft.Voter, RaftAddr: unknownAddress, HTTPAddr: unknownAddress}
 	configuration := raft.Configuration{Members: []raft.Member{self}, Version: raft.MaxVersion()}
-	survivor := recovery{Config: r.Config}
-	index := survivor.nextIndex(raft.Index(r.marker.Index()))
+	index := r.nextIndex(raft.Index(r.marker.Index()))
 	jump, err := server.PrepareJump(dir, r.store, configuration, index, firstTerm)
 	if err != nil {
 		return err
