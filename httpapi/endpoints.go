@@ -21,13 +21,13 @@ func (s *Server) newEndpoints() map[endpointID]endpoint {
 		{"POST", queuePath}:   {handle: s.pollQueue, access: writesQuery, waits: asClient, longIf: "wait"},
 		{"DELETE", queuePath}: {handle: s.leaveQueue, access: writesQuery, waits: asClient},
 
-		{"DELETE", memberPattern}:        {handle: s.removeMember, access: fullToken, waits: asOperator, takes: redirectParameter},
+		{"DELETE", memberPattern}:        {handle: asJSON(s.removeMember), access: fullToken, waits: asOperator, takes: redirectParameter},
 		{"POST", "/v1/leader/transfer"}:  {handle: s.transfer, access: fullToken, waits: asOperator, takes: redirectParameter | requestBody},
-		{"POST", "/v1/upgrade/finalize"}: {handle: s.finalize, access: fullToken, waits: asOperator},
+		{"POST", "/v1/upgrade/finalize"}: {handle: asJSON(s.finalize), access: fullToken, waits: asOperator},
 
-		{"GET", "/join"}:         {handle: asJSON(s.cluster.Invite), access: fullToken},
-		{"GET", "/v1/members"}:   {handle: asJSON(s.cluster.Members), access: anyToken},
-		{"GET", "/v1/status"}:    {handle: s.status, access: anyToken},
+		{"GET", "/join"}:         {handle: asJSON(s.invite), access: fullToken},
+		{"GET", "/v1/members"}:   {handle: asJSON(s.members), access: anyToken},
+		{"GET", "/v1/status"}:    {handle: asJSON(s.status), access: anyToken},
 		{"GET", "/v1/cluster"}:   {handle: s.report, access: anyToken},
 		{"GET", "/metrics"}:      {handle: s.metrics, access: anyToken},
 		{"GET", "/openapi.yaml"}: {handle: serveOpenAPI, access: anyToken},
