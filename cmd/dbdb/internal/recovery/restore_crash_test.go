@@ -120,7 +120,7 @@ func TestRestoreKeepsALogThatAppearsAfterThePlan(t *testing.T) {
 
 	err := restoreTo(disk)
 
-	assert.ErrorAs(t, err, new(RefusedError))
+	assert.ErrorIs(t, err, server.ErrData)
 	assert.ErrorContains(t, err, "holds a log of node1")
 }
 

@@ -79,7 +79,7 @@ func advertised(cfg Config, local string) (string, error) {
 		return local, nil
 	case hostport.IsLoopback(cfg.Bind) && local != "" && !hostport.IsLoopback(local):
 		// This node would become a member that the other members cannot reach.
-		return "", errorf(ErrConfig, "%s listens on %s only, where the cluster cannot reach it: start it with --bind 0.0.0.0, or set --advertise-host to a host that forwards to it", cfg.NodeID, cfg.Bind)
+		return "", Errorf(ErrConfig, "%s listens on %s only, where the cluster cannot reach it: start it with --bind 0.0.0.0, or set --advertise-host to a host that forwards to it", cfg.NodeID, cfg.Bind)
 	}
 	return cfg.Bind, nil
 }

@@ -172,7 +172,7 @@ func (r *bootstrapRun) repair() {
 	}
 	cfg := recovery.Config{DataDir: survivor.Dir, Confirmed: true, Client: r.sender, Out: r.t.Output()}
 	err := recovery.Recover(r.t.Context(), cfg)
-	if _, isRefused := errors.AsType[recovery.RefusedError](err); isRefused {
+	if errors.Is(err, server.ErrData) {
 		r.wipe(survivor) // The survivor never received the log, so all data is lost.
 	} else {
 		require.NoError(r.t, err)

@@ -23,6 +23,7 @@ type kindError struct {
 
 func (e kindError) Unwrap() []error { return []error{e.kind, e.error} }
 
-func errorf(kind error, format string, args ...any) error {
+// Errorf returns an error of one of the kinds above.
+func Errorf(kind error, format string, args ...any) error {
 	return kindError{fmt.Errorf(format, args...), kind}
 }
