@@ -9,15 +9,13 @@ import (
 
 	"dbdb/tests/testkit"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
 // NewTrio starts a cluster of three voters.
 func (m *Machine) NewTrio() (node1, node2, node3 *Node) {
 	node1, node2 = m.NewPair()
-	node3 = m.NewNode("node3").Start("--join", node1.Addr()).AwaitReady()
-	testkit.Eventually(m.T, "three voters", func() bool { return node1.Voters() == 3 })
+	node3 = node1.GrowBy("node3")[0]
 	return node1, node2, node3
 }
 
@@ -110,8 +108,7 @@ func (n *Node) GrowBy(names ...string) (added []*Node) {
 // NewPair starts a cluster of two voters.
 func (m *Machine) NewPair(bootstrapFlags ...string) (node1, node2 *Node) {
 	node1 = m.NewNode("node1").Start(append(bootstrapFlags, "--bootstrap")...).AwaitReady()
-	node2 = m.NewNode("node2").Start("--join", node1.Addr()).AwaitReady()
-	testkit.Eventually(m.T, "two voters", func() bool { return node1.Voters() == 2 })
+	node2 = node1.GrowBy("node2")[0]
 	return node1, node2
 }
 
@@ -122,8 +119,7 @@ func CheckServing(t *testing.T, nodes ...*Node) {
 	status, answer := nodes[0].Call("POST", "/apply", `{"op":"set","key":"x","value":"`+nodes[0].Name+`"}`)
 	require.Equal(t, http.StatusOK, status, answer)
 	for _, n := range nodes {
-		_, answer := n.Call("GET", "/get?key=x", "")
-		assert.Equal(t, "{\"data\":\""+nodes[0].Name+"\"}\n", answer)
+		n.RequireX(nodes[0].Name)
 	}
 }
 
@@ -131,7 +127,6 @@ func CheckServing(t *testing.T, nodes ...*Node) {
 func (m *Machine) StoppedPair(bootstrapFlags ...string) (node1, node2 *Node) {
 	node1, node2 = m.NewPair(bootstrapFlags...)
 	CheckServing(m.T, node1, node2)
-	node2.ShutDown()
-	node1.ShutDown()
+	ShutDownAll(node2, node1)
 	return node1, node2
 }

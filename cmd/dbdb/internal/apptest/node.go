@@ -219,11 +219,12 @@ func (m *Machine) StatusAt(n *Node) string {
 }
 
 // Identity reads the identity in the data directory of a stopped node.
-func (n *Node) Identity() wal.Identity {
-	dir, err := wal.Open(wal.OS{}, n.Dir, wal.Options{Node: n.Name})
-	require.NoError(n.T, err)
-	defer dir.Close()
-	return dir.Identity()
+func (n *Node) Identity() (id wal.Identity) {
+	n.WithData(func(dir *wal.Dir) error {
+		id = dir.Identity()
+		return nil
+	})
+	return id
 }
 
 // OutputOf runs a client command at the node, and requires it to succeed.
