@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -72,14 +73,16 @@ func (o *options) specs() []cli.Flag {
 		{Name: "tls-cert", Value: "<file>", Help: "serve HTTPS with this certificate, and use HTTPS for requests to\nother nodes", Set: cli.Text(&o.tlsCert)},
 		{Name: "tls-key", Value: "<file>", Help: "private key for --tls-cert", Set: cli.Text(&o.tlsKey)},
 		{Name: "tls-ca", Value: "<file>", Help: "use HTTPS for requests to other nodes, and trust this CA certificate\ninstead of the system's", Set: redact.File(o.Client.Trust)},
-		{Name: "join-timeout", Value: "<duration>", Help: "how long to retry a join (default 60s)", Set: cli.Parsed(&o.JoinTimeout, duration(1, "it must be a positive duration, such as 60s"))},
-		{Name: "stop-delay", Value: "<duration>", Set: cli.Parsed(&o.StopDelay, duration(0, "it must be a duration, such as 10s")),
+		{Name: "join-timeout", Value: "<duration>", Help: "how long to retry a join (default 60s)",
+			Set: cli.Parsed(&o.JoinTimeout, duration(1, math.MaxInt64, "it must be a positive duration, such as 60s"))},
+		{Name: "stop-delay", Value: "<duration>", Set: cli.Parsed(&o.StopDelay, duration(0, math.MaxInt64, "it must be a duration, such as 10s")),
 			Help: "how long to keep serving after SIGTERM while /readyz returns 503,\nso that load balancers drain the node (default 0s)"},
 		{Name: "snapshot-after", Value: "<size>", Set: cli.Parsed(&o.SnapshotBytes, snapshotAfter),
 			Help: "take a snapshot when the log has grown by this size, from 4KiB\n" +
 				"to 16MiB (default 16MiB); a large store waits for 25 to 100% of\n" +
 				"its last snapshot's size, if that is more"},
-		{Name: "election-timeout", Value: "<time>", Set: cli.Parsed(&o.ElectionTimeout, electionTimeout),
+		{Name: "election-timeout", Value: "<time>",
+			Set:  cli.Parsed(&o.ElectionTimeout, duration(200*time.Millisecond, time.Hour, "it must be a duration from 200ms to 1h, such as 2s")),
 			Help: "how long a follower waits for a silent leader: 200ms to 1h\n(default 200ms); a leader waits 800ms longer for a quorum"},
 		{Name: "log-format", Value: "<format>", Help: "text or json (default text)", Set: cli.OneOf(&o.logFormat, "text", "json")},
 		{Name: "log-level", Value: "<level>", Help: "debug, info, warn or error (default info)", Set: cli.Parsed(&o.logLevel, level)},
@@ -257,24 +260,15 @@ func pageHosts(v string) ([]string, error) {
 	return list, nil
 }
 
-// duration returns a parser for durations that have a lower bound. The second argument is the parser's error
-// message.
-func duration(least time.Duration, message string) func(string) (time.Duration, error) {
+// duration returns a parser for durations within these bounds. The last argument is the parser's error message.
+func duration(least, most time.Duration, message string) func(string) (time.Duration, error) {
 	return func(v string) (time.Duration, error) {
 		d, err := time.ParseDuration(v)
-		if err != nil || d < least {
+		if err != nil || d < least || d > most {
 			return 0, errors.New(message)
 		}
 		return d, nil
 	}
-}
-
-func electionTimeout(v string) (time.Duration, error) {
-	d, err := time.ParseDuration(v)
-	if err != nil || d < 200*time.Millisecond || d > time.Hour {
-		return 0, errors.New("it must be a duration from 200ms to 1h, such as 2s")
-	}
-	return d, nil
 }
 
 // size reads a number of bytes, and reports whether it is within the bounds. The unit is required,
