@@ -84,7 +84,7 @@ func (o *options) specs() []cli.Flag {
 		{Name: "election-timeout", Value: "<time>",
 			Set:  cli.Parsed(&o.ElectionTimeout, duration(200*time.Millisecond, time.Hour, "it must be a duration from 200ms to 1h, such as 2s")),
 			Help: "how long a follower waits for a silent leader: 200ms to 1h\n(default 200ms); a leader waits 800ms longer for a quorum"},
-		{Name: "log-format", Value: "<format>", Help: "text or json (default text)", Set: cli.OneOf(&o.logFormat, "text", "json")},
+		{Name: "log-format", Value: "<format>", Help: "text or json (default text)", Set: cli.Format(&o.logFormat)},
 		{Name: "log-level", Value: "<level>", Help: "debug, info, warn or error (default info)", Set: cli.Parsed(&o.logLevel, level)},
 		{Name: "version", NoEnv: true, Help: "print the version", Set: cli.Boolean(&o.version)},
 		cli.Help(&o.help),

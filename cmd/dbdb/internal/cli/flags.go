@@ -24,7 +24,7 @@ type Flag struct {
 	NoEnv bool // the flag has no environment variable
 	Rare  bool // a command's usage line omits the flag
 
-	// Set checks and stores a value; see [Parsed], [Text], [Boolean] and [OneOf]. The user reads its error after
+	// Set checks and stores a value; see [Parsed], [Text], [Boolean] and [Format]. The user reads its error after
 	// `invalid value "x" for --name: `, so the error should say what is valid.
 	Set func(value string) error
 }
@@ -304,12 +304,12 @@ func Boolean(to *bool) func(string) error {
 	}
 }
 
-// OneOf returns a Set function that accepts only the allowed values.
-func OneOf(to *string, allowed ...string) func(string) error {
+// Format returns a Set function that accepts text or json.
+func Format(to *string) func(string) error {
 	return func(v string) error {
 		*to = v
-		if !slices.Contains(allowed, v) {
-			return fmt.Errorf("use %s", strings.Join(allowed, " or "))
+		if v != "text" && v != "json" {
+			return errors.New("use text or json")
 		}
 		return nil
 	}
