@@ -48,20 +48,16 @@ func readAtMost(path string, limit int64) ([]byte, error) {
 // normalize also removes the byte order marks that concatenated files have in the middle.
 var normalize = strings.NewReplacer("\r\n", "\n", "\r", "\n", byteOrderMark, "")
 
-// ReadText is like Read, but also calls checkText, and turns every kind of line break into \n.
+// ReadText is like Read, but also rejects content that is not text, and turns every kind of line break into \n.
 func ReadText(path string) (string, error) {
 	content, err := Read(path)
 	if err != nil {
 		return "", err
 	}
-	return normalize.Replace(string(content)), checkText(content)
-}
-
-// checkText rejects content with a NUL byte, which binary formats and UTF-16 have. utf8.Valid would accept UTF-16
-// that lacks a byte order mark, and would reject a harmless comment in Latin-1.
-func checkText(content []byte) error {
+	// Binary formats and UTF-16 have NUL bytes. utf8.Valid would accept UTF-16 that lacks a byte order mark, and would
+	// reject a harmless comment in Latin-1.
 	if bytes.IndexByte(content, 0) >= 0 {
-		return errors.New("the file is not plain text: save it as UTF-8")
+		return "", errors.New("the file is not plain text: save it as UTF-8")
 	}
-	return nil
+	return normalize.Replace(string(content)), nil
 }

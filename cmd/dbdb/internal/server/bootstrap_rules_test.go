@@ -74,7 +74,7 @@ func TestWhichPeersPreventCreatingACluster(t *testing.T) {
 			prevents: outcome{ifListed: true},
 		},
 		"a peer that denies access is running, and may have data": {
-			peer:     probe{err: noAccess("peer:1", "wrong token")},
+			peer:     probe{err: noAccessError{"peer:1", "wrong token"}},
 			prevents: always,
 		},
 		"a peer that sends no list of members is starting, and may have data": {
