@@ -27,18 +27,11 @@ const (
 
 // Second is a sample: one node's state and requests during one second.
 type Second struct {
-	At    int64  `json:"at"` // Unix time in seconds
-	State string `json:"state"`
-	Term  uint64 `json:"term"`
-	// These fields count the requests of the node's own clients. Writes and Reads count successes.
-	// Failed counts the requests that were rejected, or whose outcome is unknown.
-	Writes uint32 `json:"writes,omitempty"`
-	Reads  uint32 `json:"reads,omitempty"`
-	Failed uint32 `json:"failed,omitempty"`
-	// These fields are the 99th percentile latencies of writes, reads and fsyncs, in microseconds.
-	WriteTime uint32 `json:"writeTime,omitempty"`
-	ReadTime  uint32 `json:"readTime,omitempty"`
-	SyncTime  uint32 `json:"syncTime,omitempty"`
+	// Requests counts only the requests of the node's own clients.
+	api.Requests
+	State    string `json:"state"`
+	Term     uint64 `json:"term"`
+	SyncTime uint32 `json:"syncTime,omitempty"` // the P99 latency of an fsync, in microseconds
 }
 
 // Part is the history of one node. Both lists are sorted by time, oldest first.
