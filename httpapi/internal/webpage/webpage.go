@@ -29,9 +29,6 @@ const policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect
 // File returns the file of the web UI that a request asks for, and its content type. The path / means
 // index.html only if the request explicitly accepts HTML. Browsers do, while curl accepts */*.
 func File(r *http.Request) (body []byte, contentType string, found bool) {
-	if r.Method != http.MethodGet && r.Method != http.MethodHead {
-		return nil, "", false
-	}
 	name, isFile := strings.CutPrefix(r.URL.Path, dir)
 	if r.URL.Path == "/" && strings.Contains(r.Header.Get("Accept"), "text/html") {
 		name = "index.html"
