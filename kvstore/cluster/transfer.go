@@ -37,7 +37,7 @@ func (s *Server) transferLeadership(ctx context.Context, to string) ([]byte, err
 			return nil, api.NotAVoter.Because("%s is a learner: it can lead once it has caught up and become a voter", target.Name())
 		}
 	}
-	if info.Configuration.Voters() == 1 && info.Configuration.IsVoter(info.ID) {
+	if info.IsSoleVoter() {
 		return nil, api.NoOtherVoter.Because("%s is the only voter, so no other node can lead", info.Name)
 	}
 	if err := s.backend.Node().TransferLeadership(ctx, target.ID); err != nil {
