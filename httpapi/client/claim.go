@@ -68,10 +68,11 @@ func (c *claim) create(ctx context.Context, value string, policy call) error {
 
 // renew restarts the key's TTL. It returns ErrLeaseLost, unwrapped, if the client no longer owns the key.
 func (c *claim) renew(ctx context.Context) error {
-	_, err := c.client.run(exempt(ctx), call{hedged: true, binding: boundTo(c.cluster), Request: Request{
+	_, err := c.client.run(exempt(ctx), call{
+		hedged: true, binding: boundTo(c.cluster),
 		Method: http.MethodPost, Path: keyPath(c.key) + "?renew=true",
 		Header: http.Header{"If-Match": {fmt.Sprintf(`"%d"`, c.index)}},
-	}})
+	})
 	if e, ok := errors.AsType[*Error](err); ok && (e.Code == "unknown_key" || e.Code == "condition_failed") {
 		return ErrLeaseLost
 	}
@@ -82,7 +83,7 @@ func (c *claim) renew(ctx context.Context) error {
 func (c *claim) release() error {
 	ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout)
 	defer cancel()
-	policy := call{Request: Request{Idempotent: true}, binding: boundTo(c.cluster)}
+	policy := call{Idempotent: true, binding: boundTo(c.cluster)}
 	_, err := c.client.txn(exempt(ctx), policy, Delete(c.key).If(c.index))
 	if errors.Is(err, ErrConditionFailed) {
 		return nil

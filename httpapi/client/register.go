@@ -32,7 +32,7 @@ func (c *Client) Register(ctx context.Context, key, value string, o RegisterOpti
 	if err := validateClaim(key, value, o.TTL); err != nil {
 		return err
 	}
-	r := &registration{claim: claim{client: c, key: key, ttl: cmp.Or(o.TTL, defaultTTL)}, value: value, onChange: o.OnChange}
+	r := &registration{client: c, key: key, ttl: cmp.Or(o.TTL, defaultTTL), value: value, onChange: o.OnChange}
 	running, stop := c.withLifetime(ctx)
 	defer stop(nil)
 	for pause := time.Duration(0); sleep(running, pause); {

@@ -92,7 +92,7 @@ func (tx *Tx) commit() error {
 	for key, e := range tx.reads {
 		tx.writes[key] = cmp.Or(tx.writes[key], Check(key, e.Index)).If(e.Index)
 	}
-	policy := call{Request: Request{Idempotent: readOnly}}
+	policy := call{Idempotent: readOnly}
 	if tx.cluster != "" {
 		policy.binding = boundTo(tx.cluster)
 	}

@@ -112,7 +112,7 @@ func (o *options) specs() []cli.Flag {
 
 // parseOptions reads the command line, then the environment, then the defaults.
 func parseOptions(args []string, env cli.Environment) (options, error) {
-	o := options{Config: server.Config{TuneGC: true}, logFormat: "text"}
+	o := options{TuneGC: true, logFormat: "text"}
 	specs := o.specs()
 	_, given, err := cli.Parse(specs, args, cli.NoWords)
 	if err == nil {

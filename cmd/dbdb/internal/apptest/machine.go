@@ -35,7 +35,7 @@ type Machine struct {
 // RealMachine returns a machine with real sockets.
 func RealMachine(t *testing.T) *Machine {
 	listen := func(addr string) (net.Listener, error) { return net.Listen("tcp", addr) }
-	return &Machine{T: t, Network: app.Network{Listen: listen, Dial: httpclient.Dial}, FreePort: ports.Free, isReal: true}
+	return &Machine{T: t, Listen: listen, Dial: httpclient.Dial, FreePort: ports.Free, isReal: true}
 }
 
 // InVirtualTime runs a test on a simulated machine, in parallel with other tests.
