@@ -69,9 +69,9 @@ func (c *claim) create(ctx context.Context, value string, policy call) error {
 // renew restarts the key's TTL. It returns ErrLeaseLost, unwrapped, if the client no longer owns the key.
 func (c *claim) renew(ctx context.Context) error {
 	_, err := c.client.run(exempt(ctx), call{
-		hedged: true, binding: boundTo(c.cluster),
 		Method: http.MethodPost, Path: keyPath(c.key) + "?renew=true",
 		Header: http.Header{"If-Match": {fmt.Sprintf(`"%d"`, c.index)}},
+		hedged: true, binding: boundTo(c.cluster),
 	})
 	if e, ok := errors.AsType[*Error](err); ok && (e.Code == "unknown_key" || e.Code == "condition_failed") {
 		return ErrLeaseLost

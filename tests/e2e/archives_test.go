@@ -151,8 +151,10 @@ func TestBackupOfAnEarlierVersionBecomesACluster(t *testing.T) {
 func TestRestoreOfAnEarlierVersionKeepsIndexesAndTTLs(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{archiveOf1_14, archiveOf1_15} {
-		s := startFromBackup(t, name)
-		assert.JSONEq(t, archivedContents(t, name), contents(t, s), name)
+		t.Run(name, func(t *testing.T) {
+			s := startFromBackup(t, name)
+			assert.JSONEq(t, archivedContents(t, name), contents(t, s))
+		})
 	}
 }
 

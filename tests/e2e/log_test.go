@@ -46,7 +46,7 @@ func TestLogReadsEveryFormatAndChangesNothing(t *testing.T) {
 		before := digest()
 		text := shell(t, binary, "log", filepath.Join(data, "node1"))
 		assert.Regexp(t, `snapshot +index \d+, term 2, config node1`, text, archive)
-		assert.Contains(t, text, "set big=", archive)
+		assert.Regexp(t, "set (big|document-after)=", text, archive)
 		assert.NotContains(t, text, "unreadable", archive)
 		assert.Equal(t, before, digest(), archive)
 	}

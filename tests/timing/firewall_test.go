@@ -22,7 +22,7 @@ import (
 // This file tests a leader whose heartbeats arrive, although its followers cannot connect to it. In every test,
 // node1 leads at first.
 
-// maxHandover is how long DESIGN.md lets such a leader stay.
+// maxHandover is how long troubleshooting.md lets such a leader stay.
 const maxHandover = 10 * time.Second
 
 var (

@@ -30,8 +30,7 @@ func summaryOf(r Report) string {
 func pageOf(t *testing.T, r Report) string {
 	path := filepath.Join(t.TempDir(), "report.html")
 	require.NoError(t, r.Write(path))
-	page := testkit.ReadFile(t, path)
-	return page
+	return testkit.ReadFile(t, path)
 }
 
 // bothForms returns the summary and the page for one result.
