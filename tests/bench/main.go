@@ -2,7 +2,7 @@
 // another commit of dbdb. The stores take turns with three servers on this machine, and every
 // value that a client reads is checked. It needs Linux.
 //
-//	make bench                             all rows, 3 rounds: 35 to 45 minutes
+//	make bench                             all rows, 3 rounds: about 50 minutes
 //	make bench ROWS=readme                 the rows of the top-level README, 5 rounds of 10 s: 13 minutes
 //	make bench ROWS=set64,get64 ROUNDS=5
 //	make bench ROWS=network                2, 10 and 70 ms between the nodes, and swing: 8 minutes
