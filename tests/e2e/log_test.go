@@ -46,7 +46,11 @@ func TestLogReadsEveryFormatAndChangesNothing(t *testing.T) {
 		before := digest()
 		text := shell(t, binary, "log", filepath.Join(data, "node1"))
 		assert.Regexp(t, `snapshot +index \d+, term 2, config node1`, text, archive)
-		assert.Regexp(t, "set (big|document-after)=", text, archive)
+		write := "set big="
+		if archive == "testdata/"+archiveOf1_15+".tar.gz" {
+			write = "set document-after="
+		}
+		assert.Contains(t, text, write, archive)
 		assert.NotContains(t, text, "unreadable", archive)
 		assert.Equal(t, before, digest(), archive)
 	}
