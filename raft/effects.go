@@ -46,7 +46,7 @@ func (r *Raft) Effects() Effects {
 		r.promoteLearner() // See learner.go.
 		r.confirmReads()   // See read.go.
 		r.replicate()
-		r.announceCommitToReaders() // See read.go.
+		r.announceCommitToReaders() // See flow.go.
 		r.continueTransfer()        // See transfer.go.
 	}
 	r.takeSave()
