@@ -10,8 +10,6 @@ import (
 	"strings"
 	"syscall"
 	"time"
-
-	"dbdb/tests/benchreport"
 )
 
 // describe names what the figures depend on.
@@ -26,7 +24,7 @@ func describe(o options, dir string) string {
 	if o.against == "" && !o.keyed {
 		versions, _ := exec.Command("go", "list", "-m", "go.etcd.io/etcd/server/v3",
 			"github.com/hashicorp/raft", "github.com/hashicorp/raft-boltdb/v2", "github.com/lni/dragonboat/v4").Output()
-		text += string(versions) + benchreport.SameGC
+		text += string(versions) + "The hashicorp and dragonboat stores have dbdb's GC settings.\n"
 	}
 	const tmpfs = 0x01021994
 	var fs syscall.Statfs_t

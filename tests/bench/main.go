@@ -12,7 +12,7 @@
 //	make bench ROWS=failover               the same with equal timeouts, 30 faults each: 4 minutes
 //	make bench AGAINST=HEAD~3              this tree and that commit, 10 rounds: 10 minutes
 //	make bench FLAGS=-keyed                writes with and without an idempotency key
-//	make bench FLAGS='-out /tmp'           also writes bench.txt and bench.svg there
+//	make bench FLAGS='-out /tmp'           also writes bench.txt there
 //	make bench FLAGS='-profile /tmp/p'     also profiles the servers with perf
 //
 // To remeasure only some rows of README.md, append the output of their run to bench.txt. make generate
@@ -72,7 +72,7 @@ func main() {
 	flag.BoolVar(&o.keyed, "keyed", false, "compare dbdb's writes with and without an idempotency key, instead of other stores")
 	flag.Float64Var(&o.seconds, "seconds", 0, "how long to measure each load (default 2, for fleet rows 1.5, for readme 10, for swing 8, for kill-equal and freeze-equal 30, with one fault after each second)")
 	flag.IntVar(&o.keys, "keys", defaultRestartKeys, "how many keys the servers have in the row restart")
-	flag.StringVar(&o.out, "out", "", "a directory for bench.txt and bench.svg")
+	flag.StringVar(&o.out, "out", "", "a directory for bench.txt")
 	flag.StringVar(&o.profile, "profile", "", "a directory for CPU profiles of the servers, taken with perf, and their binaries")
 	flag.Parse()
 
@@ -138,10 +138,7 @@ func run(ctx context.Context, o options) (err error) {
 	if err != nil || o.out == "" {
 		return err
 	}
-	return errors.Join(
-		os.WriteFile(filepath.Join(o.out, "bench.txt"), []byte(text+r.report().Table()), 0o644),
-		os.WriteFile(filepath.Join(o.out, "bench.svg"), []byte(r.report().Picture()), 0o644),
-	)
+	return os.WriteFile(filepath.Join(o.out, "bench.txt"), []byte(text+r.report().Table()), 0o644)
 }
 
 // results are what a run measures, and its figures so far.

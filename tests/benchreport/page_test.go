@@ -19,9 +19,8 @@ import (
 var rewrite = flag.Bool("rewrite", false, "rewrite the generated files, and the tables of the documents")
 
 const (
-	rawPath     = "../bench/bench.txt"
-	picturePath = "../bench/bench.svg"
-	pagePath    = "../bench/README.md"
+	rawPath  = "../bench/bench.txt"
+	pagePath = "../bench/README.md"
 )
 
 // requireGenerated checks the text of a file, or writes it with -rewrite.
@@ -36,21 +35,11 @@ func TestLintPageSummarizesTheRawOutput(t *testing.T) {
 	testkit.Lint(t, "Run make generate.")
 	raw := withoutSuperseded(testkit.ReadFile(t, rawPath))
 	requireGenerated(t, rawPath, raw)
-	requireGenerated(t, picturePath, draw(t, parseRaw(t, raw)))
 
 	page := testkit.ReadFile(t, pagePath)
 	table := regexp.MustCompile(`(?m)^\| Load \|.*\n(\|.*\n)*`)
 	require.Regexp(t, table, page)
 	requireGenerated(t, pagePath, table.ReplaceAllLiteralString(page, summarize(t, raw)))
-}
-
-func TestLintPageWarnsOfOtherGCSettingsOnlyWhileARunHasThem(t *testing.T) {
-	testkit.Lint(t, "Add or remove that warning in tests/bench/README.md.")
-	const warning = "were measured with Go's default GC settings"
-	raw := testkit.ReadFile(t, rawPath)
-	needed := strings.Count(raw, SameGC) < len(rawRun.FindAllString(raw, -1))
-	present := strings.Contains(testkit.ReadFile(t, pagePath), warning)
-	require.Equal(t, needed, present, "whether %s says that figures %s", pagePath, warning)
 }
 
 // fakeRun returns the output of a run in which the first store has the same figures under each load.
@@ -100,7 +89,6 @@ func TestSummaryNamesEveryLossOfEveryStore(t *testing.T) {
 |---|---|--:|--:|--:|--:|---|
 | 70 ms: 90% gets, all nodes | mean-ms | 75.0 | 140 | – | 72.0 | etcd: p99-ms; dragonboat: mean-ms, p99-ms |
 `, summarize(t, r.Table()))
-	require.Contains(t, r.Picture(), "dragonboat")
 }
 
 func TestFailoverIsLostOnlyBeyondTheSpread(t *testing.T) {

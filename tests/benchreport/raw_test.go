@@ -3,7 +3,6 @@ package benchreport
 import (
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -95,20 +94,4 @@ func withoutSuperseded(raw string) string {
 	}
 	slices.Reverse(kept)
 	return strings.Join(kept, "")
-}
-
-// draw returns the picture of the medians.
-func draw(t *testing.T, lines []figureLine) string {
-	r := Results{Stores: Stores, Loads: Loads, Values: map[Cell][]float64{}}
-	for _, line := range lines {
-		for store, text := range line.medians {
-			if text == skipped {
-				continue
-			}
-			value, err := strconv.ParseFloat(strings.ReplaceAll(text, ",", ""), 64)
-			require.NoError(t, err)
-			r.Values[Cell{line.unit, line.load, store}] = []float64{value}
-		}
-	}
-	return r.Picture()
 }

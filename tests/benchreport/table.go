@@ -1,5 +1,5 @@
-// Package benchreport presents the figures of the benchmark in tests/bench, as text and as charts. Its tests
-// derive the tables of the documents from tests/bench/bench.txt. Begin with table.go.
+// Package benchreport presents the figures of the benchmark in tests/bench as text. Its tests derive the tables
+// of the documents from tests/bench/bench.txt. Begin with table.go.
 //
 // The benchmark is a module of its own, because it needs etcd and other Raft libraries. This package stays
 // outside that module, so that make test and make generate need none of them.
@@ -23,9 +23,6 @@ type Results struct {
 
 // Cell identifies what one store measured under one load, in one unit.
 type Cell struct{ Unit, Load, Store string }
-
-// SameGC is a line of a run's description.
-const SameGC = "The hashicorp and dragonboat stores have dbdb's GC settings.\n"
 
 // loadsWith are the loads that measure something in a unit.
 func (r *Results) loadsWith(unit string) (with []string) {
