@@ -2,7 +2,6 @@
 //
 //   - limits.go: the limits on the store, the backlog, the connections and the heap.
 //   - memory.go, memory_linux.go and memory_other.go: how much memory the process may use.
-//   - gc.go: the tuning of the garbage collector.
 //   - volume.go, volume_linux.go and volume_other.go: the warning about a volume that is too small
 //     for the quota.
 package limits

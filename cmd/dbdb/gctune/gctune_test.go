@@ -1,4 +1,4 @@
-package limits
+package gctune
 
 import (
 	"runtime/metrics"

@@ -1,4 +1,8 @@
-package limits
+// Package gctune adapts Go's garbage collector to a store's heap. It is not internal, because the benchmark gives the
+// stores that it builds on other Raft libraries the same settings.
+//
+// This package is dbdb's own, and promises nothing to other programs.
+package gctune
 
 import (
 	"context"
@@ -30,8 +34,8 @@ func gcPercent(live, scannable, stored uint64) int {
 	return 50
 }
 
-// TuneGC adapts the garbage collector to the heap until ctx ends, unless GOGC is set.
-func TuneGC(ctx context.Context, store *kvstore.Store) {
+// Run adapts the garbage collector to the heap until ctx ends, unless GOGC is set.
+func Run(ctx context.Context, store *kvstore.Store) {
 	if os.Getenv("GOGC") != "" {
 		return
 	}
