@@ -45,7 +45,7 @@ for target; do
 	if [ "$os" != darwin ]; then
 		[ "$ARCH" != arm ] || ARCH=arm6 # nfpm's name for Debian's armhf
 		debianize
-		go run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.2 package -f cmd/dbdb/package/nfpm.yaml -p deb -t bin/package >/dev/null
+		go run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.1 package -f cmd/dbdb/package/nfpm.yaml -p deb -t bin/package >/dev/null
 	fi
 done
 ls bin/package
