@@ -3,7 +3,6 @@ package httpapi_test
 import (
 	"io"
 	"net/http"
-	"os"
 	"path/filepath"
 	"regexp"
 	"testing"
@@ -54,8 +53,7 @@ func TestLintPageMakesNoMarkupFromText(t *testing.T) {
 	require.NoError(t, err)
 	require.NotEmpty(t, scripts)
 	for _, name := range append(scripts, "internal/webpage/index.html") {
-		text, err := os.ReadFile(name)
-		require.NoError(t, err)
-		assert.NotRegexp(t, `innerHTML|outerHTML|insertAdjacentHTML|document\.write|eval\(| on\w+="| style="|https?://[^w]`, string(text), name)
+		text := testkit.ReadFile(t, name)
+		assert.NotRegexp(t, `innerHTML|outerHTML|insertAdjacentHTML|document\.write|eval\(| on\w+="| style="|https?://[^w]`, text, name)
 	}
 }

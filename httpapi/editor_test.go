@@ -97,9 +97,8 @@ func holdRequests(p *browser.Page, text string) {
 		window.held = []
 		window.fetch = (url, options) => url.includes(%q)
 			? new Promise((resolve) => held.push({ url, options, resolve, realFetch }))
-			: realFetch(url, options)
-		true`
-	p.Read(fmt.Sprintf(hold, text), new(bool))
+			: realFetch(url, options)`
+	p.Run(fmt.Sprintf(hold, text))
 }
 
 // releaseRequest sends the first held request, and returns when the page has handled the response.
@@ -108,19 +107,17 @@ func releaseRequest(p *browser.Page) {
 		const response = await realFetch(url, options)
 		const body = await response.json().catch(() => null)
 		resolve(Object.assign(response, { json: async () => body }))
-		return new Promise((done) => setTimeout(done, 0, true))
+		return new Promise((done) => setTimeout(done, 0))
 	})(held[0])`
-	p.Read(release, new(bool))
+	p.Run(release)
 }
 
-func heldRequests(p *browser.Page) (count int) {
-	p.Read(`held.length`, &count)
-	return count
+func heldRequests(p *browser.Page) int {
+	return p.Value[int](`held.length`)
 }
 
-func typedValue(p *browser.Page) (text string) {
-	p.Read(`document.querySelector('#editor[open] #value')?.value ?? 'the dialog is closed'`, &text)
-	return text
+func typedValue(p *browser.Page) string {
+	return p.Value[string](`document.querySelector('#editor[open] #value')?.value ?? 'the dialog is closed'`)
 }
 
 func TestWebUISavesNoReadOnlyValueAtEnter(t *testing.T) {
@@ -207,8 +204,7 @@ func TestWebUIKeepsTheFocusAfterARejectedSave(t *testing.T) {
 
 	releaseRequest(p)
 	p.Await(`document.querySelector('#edit-error').textContent.includes('already exists')`)
-	var focused string
-	p.Read(`document.activeElement.id`, &focused)
+	focused := p.Value[string](`document.activeElement.id`)
 	assert.Equal(t, "save", focused)
 	p.Problems() // The console reports the status of the rejection.
 }
@@ -229,40 +225,36 @@ func TestWebUIPutsTheCaretAfterTheText(t *testing.T) {
 	p.Press("Home", "Escape")
 	p.Click("#new")
 	p.Type("ann")
-	var key string
-	p.Read(`document.querySelector('#key').value`, &key)
+	key := p.Value[string](`document.querySelector('#key').value`)
 	assert.Equal(t, "user/ann", key)
 }
 
 // A screen reader announces an alert whenever it is written, even with the same text.
 func TestWebUIWritesAnAlertOnce(t *testing.T) {
 	p := listKeys(t, nodeWithKey(t, "a").URL)
-	p.Read(`window.fetch = () => Promise.reject(new TypeError('Failed to fetch')), true`, new(bool))
+	p.Run(`window.fetch = () => Promise.reject(new TypeError('Failed to fetch'))`)
 	p.Click("#prefix")
 	p.Type("a") // Each change of the filter refreshes the list.
 	p.Await(`document.querySelector('#list-error').textContent`)
 	const countRewrites = `window.rewrites = 0
-		new MutationObserver(() => rewrites++).observe(document.querySelector('#list-error'), { childList: true })
-		true`
-	p.Read(countRewrites, new(bool))
+		new MutationObserver(() => rewrites++).observe(document.querySelector('#list-error'), { childList: true })`
+	p.Run(countRewrites)
 
 	p.Type("b")
-	var rewrites int
-	p.Read(`rewrites`, &rewrites)
+	rewrites := p.Value[int](`rewrites`)
 	assert.Zero(t, rewrites)
 }
 
 func TestWebUIOfADeadNodeIsDimmedAndOffersNoWrite(t *testing.T) {
 	p := listKeys(t, nodeWithKey(t, "a").URL)
-	p.Read(`window.fetch = () => Promise.reject(new TypeError('Failed to fetch')), true`, new(bool))
+	p.Run(`window.fetch = () => Promise.reject(new TypeError('Failed to fetch'))`)
 	p.Await(`getComputedStyle(document.querySelector('#nodes')).opacity < 1`)
 	p.Picture("dead.png")
 
 	p.Click("#list button")
 	p.Await(`document.querySelector('#editor').open`)
 	assert.Equal(t, "The node did not respond.", p.Text("#edit-error"))
-	var buttons []string
-	p.Read(`[...document.querySelectorAll('#editor button:enabled:not([hidden])')].map((b) => b.id)`, &buttons)
+	buttons := p.Value[[]string](`[...document.querySelectorAll('#editor button:enabled:not([hidden])')].map((b) => b.id)`)
 	assert.Equal(t, []string{"cancel"}, buttons)
 	p.Picture("dead-editor.png")
 }

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"testing"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
@@ -32,9 +34,8 @@ func TestSnapshotMatchesGoldenFile(t *testing.T) {
 	if *update {
 		require.NoError(t, os.WriteFile(golden, []byte(got), 0o644))
 	}
-	want, err := os.ReadFile(golden)
-	require.NoError(t, err)
-	assert.Equal(t, string(want), got, "running clusters have snapshots in this format: "+
+	want := testkit.ReadFile(t, golden)
+	assert.Equal(t, want, got, "running clusters have snapshots in this format: "+
 		"add a new format and a file for it, then run go test ./kvstore -run Golden -update")
 }
 

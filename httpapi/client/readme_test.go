@@ -1,7 +1,6 @@
 package client_test
 
 import (
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -74,9 +73,8 @@ func TestLintRecipesShowTheElectionExample(t *testing.T) {
 func readFiles(t *testing.T, pattern string) (all string) {
 	paths, _ := filepath.Glob(pattern)
 	for _, path := range paths {
-		text, err := os.ReadFile(path)
-		require.NoError(t, err)
-		all += string(text)
+		text := testkit.ReadFile(t, path)
+		all += text
 	}
 	return all
 }

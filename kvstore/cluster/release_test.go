@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"os"
 	"runtime/debug"
 	"strings"
 	"testing"
@@ -32,9 +31,8 @@ func TestCommitOfEachKindOfBuild(t *testing.T) {
 
 // readCommits returns the rows of the table from which CI reads the releases' commits, the newest first.
 func readCommits(t *testing.T) string {
-	page, err := os.ReadFile("../../cmd/dbdb/docs/releases.md")
-	require.NoError(t, err)
-	_, commits, found := strings.Cut(string(page), "| Release | Commit |\n|---|---|\n")
+	page := testkit.ReadFile(t, "../../cmd/dbdb/docs/releases.md")
+	_, commits, found := strings.Cut(page, "| Release | Commit |\n|---|---|\n")
 	require.True(t, found, "the page has no table of commits")
 	return strings.TrimSpace(commits)
 }

@@ -13,6 +13,7 @@ import (
 	"dbdb/raft"
 	"dbdb/raft/wal"
 	"dbdb/tests/simdisk"
+	"dbdb/tests/testkit"
 )
 
 // This file compares a sample directory with the golden files in testdata, so that the format on disk cannot change
@@ -121,9 +122,8 @@ func TestFormatMatchesTheGoldenFiles(t *testing.T) {
 			require.NoError(t, os.WriteFile(goldenFile, got, 0o644))
 		}
 
-		want, err := os.ReadFile(goldenFile)
-		require.NoError(t, err)
-		require.Equal(t, string(want), string(got), "%s: existing data directories would break: %s", goldenFile, advice)
+		want := testkit.ReadFile(t, goldenFile)
+		require.Equal(t, want, string(got), "%s: existing data directories would break: %s", goldenFile, advice)
 	}
 }
 

@@ -212,5 +212,5 @@ func (s *server) unpack(name string) {
 
 // archivedContents returns what contents returned when the archive was made.
 func archivedContents(t *testing.T, name string) string {
-	return readFile(t, "testdata/"+name+".json")
+	return testkit.ReadFile(t, "testdata/"+name+".json")
 }

@@ -22,7 +22,7 @@ func TestLineInTheHelpSetsUpCompletionInTheBashOfMacOS(t *testing.T) {
 		dbdb() { [[ $IFS == *" "* ]] && command dbdb "$@"; }
 	`
 	const complete = `; COMP_LINE="dbdb import --ex" COMP_POINT=99; _dbdb dbdb --ex; echo "${COMPREPLY[*]}"`
-	assert.Equal(t, "--exact\n", mustRun(t, newSingleNode(t).script(oldBash+line[1]+complete)))
+	assert.Equal(t, "--exact\n", testkit.Run(t, newSingleNode(t).script(oldBash+line[1]+complete)))
 }
 
 // completers are scripts that print what their shell makes of the last word of $LINE.
@@ -62,7 +62,7 @@ func TestZshAndFishCompleteFilesIfDbdbSuggestsNothing(t *testing.T) {
 			} {
 				cmd := s.script(name + ` -c "$COMPLETER"`)
 				cmd.Env = append(cmd.Env, "HOME="+home, "COMPLETER="+completer, "LINE="+line)
-				assert.Equal(t, want, strings.TrimSpace(mustRun(t, cmd)), line)
+				assert.Equal(t, want, strings.TrimSpace(testkit.Run(t, cmd)), line)
 			}
 		})
 	}

@@ -43,7 +43,7 @@ func composeCommand(t *testing.T) []string {
 
 func newComposition(t *testing.T) *composition {
 	c := &composition{t: t, command: composeCommand(t)}
-	file := readFile(t, "../../docker-compose.yml")
+	file := testkit.ReadFile(t, "../../docker-compose.yml")
 	replace := func(old, new string) {
 		require.Contains(t, file, old)
 		file = strings.Replace(file, old, new, 1)

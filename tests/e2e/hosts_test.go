@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -105,7 +107,7 @@ func (r *reader) backUpFromCron() string {
 	assert.Empty(r.t, output, "cron mails any output")
 	backups, _ := filepath.Glob(filepath.Join(r.dir, "backups/dbdb-*T*.jsonl"))
 	require.Len(r.t, backups, 1)
-	return readFile(r.t, backups[0])
+	return testkit.ReadFile(r.t, backups[0])
 }
 
 // The node starts after the edit, so that the test need not wait for a reload.

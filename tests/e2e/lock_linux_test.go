@@ -64,7 +64,7 @@ func prolong(t *testing.T, path string, m moment) {
 }
 
 func moments(t *testing.T, path string) (all []moment) {
-	text := readFile(t, path)
+	text := testkit.ReadFile(t, path)
 	for line := range strings.Lines(text) {
 		var m moment
 		_, err := fmt.Sscan(line, &m.number, &m.at, &m.group, &m.holder)

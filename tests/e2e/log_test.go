@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -29,7 +31,7 @@ func TestLogExamplesInTheHelp(t *testing.T) {
 	examples := regexp.MustCompile(`(?m)^  dbdb .*$`).FindAllString(shell(t, binary, "help", "log"), -1)
 	require.NotEmpty(t, examples)
 	for _, line := range examples {
-		assert.Contains(t, mustRun(t, s.script(line)), "no-op", line)
+		assert.Contains(t, testkit.Run(t, s.script(line)), "no-op", line)
 	}
 }
 
@@ -63,5 +65,5 @@ func TestLogEndsQuietlyInAClosedPipe(t *testing.T) {
 	const script = `head -c 500000 /dev/zero | tr '\0' v | dbdb set big
 		dbdb log data/node1 -o json | head -n 1 >/dev/null
 		echo "${PIPESTATUS[0]}"`
-	assert.Equal(t, "141", strings.TrimSpace(mustRun(t, s.script(script))))
+	assert.Equal(t, "141", strings.TrimSpace(testkit.Run(t, s.script(script))))
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -25,7 +27,7 @@ func deployed(t *testing.T, hosts [3]string, command func(read func(name string)
 		words = append(words, host, fmt.Sprintf("127.0.0.%d", k+1))
 	}
 	read := func(name string) string {
-		text := readFile(t, "../../cmd/dbdb/package/"+name)
+		text := testkit.ReadFile(t, "../../cmd/dbdb/package/"+name)
 		return strings.NewReplacer(words...).Replace(text)
 	}
 	var servers []*server

@@ -68,10 +68,9 @@ func TestPageShowsMarkupAsText(t *testing.T) {
 	assert.Equal(t, value, p.Text("#list button span + span"))
 	p.Click("#list button")
 	p.Await(`document.querySelector('#editor').open`)
-	var shown, title string
-	p.Read(`document.querySelector('#value').value`, &shown)
+	shown := p.Value[string](`document.querySelector('#value').value`)
 	assert.Equal(t, value, shown)
-	p.Read(`document.title`, &title)
+	title := p.Value[string](`document.title`)
 	assert.Contains(t, title, "The cluster serves")
 
 	p.Type(" changed")
@@ -169,8 +168,7 @@ func TestPageUnderAPathGivesCommandsANodesAddress(t *testing.T) {
 	}
 	old.stop()
 	p.Await(`document.querySelector('#story pre')`)
-	var address string
-	p.Read(`document.querySelector('#story pre').textContent.match(/--http (\S+)/)[1]`, &address)
+	address := p.Value[string](`document.querySelector('#story pre').textContent.match(/--http (\S+)/)[1]`)
 	assert.Contains(t, addresses(servers), address)
 	p.Click("#story summary")
 	p.Picture("election.png")
@@ -186,8 +184,7 @@ func TestPageUnderAPathLinksToTheNodesWhenNoneResponds(t *testing.T) {
 		s.kill()
 	}
 	p.Await(`document.querySelector('#summary').textContent.includes('is unreachable. Try')`)
-	var linked string
-	p.Read(`document.querySelector('#about a').host`, &linked)
+	linked := p.Value[string](`document.querySelector('#about a').host`)
 	assert.Contains(t, addresses(servers), linked)
 	p.Picture("unreachable.png")
 	p.Visit("about:blank") // Otherwise the page would keep polling, and report more problems.

@@ -37,7 +37,7 @@ func shellRecipes(t *testing.T) (recipes []string) {
 		pages, err := filepath.Glob("../../" + pattern)
 		require.NoError(t, err)
 		for _, page := range pages {
-			text := readFile(t, page)
+			text := testkit.ReadFile(t, page)
 			for _, kind := range []*regexp.Regexp{shellBlock, inlineRecipe, pipelineAtPrompt} {
 				for _, match := range kind.FindAllStringSubmatch(text, -1) {
 					online := strings.ReplaceAll(match[1], "dbdb export --data-dir", "") // That export reads only files.
@@ -84,7 +84,7 @@ func TestShellRecipesFailAgainstADeadNode(t *testing.T) {
 		// A refused connection is exit code 1 for dbdb, 7 for curl, and 203 for dbdb lock.
 		assert.Contains(t, []int{1, 7, 203}, cmd.ProcessState.ExitCode(), "%s\n%s", recipe, out)
 		assert.NotRegexp(t, "the job ran|usage:|command not found", string(out), recipe)
-		assert.Equal(t, backup, readFile(t, backupPath), recipe)
+		assert.Equal(t, backup, testkit.ReadFile(t, backupPath), recipe)
 	}
 }
 
@@ -94,7 +94,7 @@ func TestBackupWithCurlFailsAtASignInRedirect(t *testing.T) {
 	needsProgram(t, "curl")
 	proxy := httptest.NewServer(http.RedirectHandler("/sign-in", http.StatusFound))
 	defer proxy.Close()
-	recipe := regexp.MustCompile("`(curl [^`]*all.jsonl)`").FindStringSubmatch(readFile(t, backupPage))
+	recipe := regexp.MustCompile("`(curl [^`]*all.jsonl)`").FindStringSubmatch(testkit.ReadFile(t, backupPage))
 	require.NotNil(t, recipe, "%s has no curl that writes all.jsonl", backupPage)
 	cmd := exec.Command("bash", "-c", nodeAddress.ReplaceAllString(recipe[1], proxy.Listener.Addr().String()))
 	cmd.Dir = t.TempDir()

@@ -30,7 +30,7 @@ type registration struct {
 func register(t *testing.T, s *server, ttl string) *registration {
 	needsProgram(t, "jq")
 	needsProgram(t, "curl")
-	text := readFile(t, recipesPage)
+	text := testkit.ReadFile(t, recipesPage)
 	script := regexp.MustCompile(`(?ms)^#!/bin/bash$.*?^exec ./server$`).FindString(text)
 	require.NotEmpty(t, script, "%s has no script that ends with exec ./server", recipesPage)
 	nodes := newSingleNode(t).address() + "," + s.address()

@@ -58,10 +58,10 @@ func (u user) makeRun() *exec.Cmd {
 }
 
 func (u user) makeStop() string {
-	return mustRun(u.t, u.command("bash", scriptPath(u.t, "stop.sh")))
+	return testkit.Run(u.t, u.command("bash", scriptPath(u.t, "stop.sh")))
 }
 
-func (u user) dbdb(args ...string) string { return mustRun(u.t, u.command(binary, args...)) }
+func (u user) dbdb(args ...string) string { return testkit.Run(u.t, u.command(binary, args...)) }
 
 // startCluster starts make run, waits until three nodes serve from wantPort upward, and returns their log.
 func (u user) startCluster(wantPort int) *testkit.Buffer {
@@ -152,7 +152,7 @@ func TestMakeStopWaitsForANodeWithoutPs(t *testing.T) {
 	stop := u.command("bash", scriptPath(t, "stop.sh"))
 	stop.Env = append(stop.Env, "PATH="+u.dir+":"+os.Getenv("PATH"))
 
-	mustRun(t, stop)
+	testkit.Run(t, stop)
 
 	assert.Contains(t, u.makeStop(), "nothing to stop")
 }
@@ -177,7 +177,7 @@ func (u user) startByHand() *exec.Cmd {
 // Such data comes from nodes that were started by hand.
 func TestDataWithoutAStoredPortKeepsTheDefaultPorts(t *testing.T) {
 	const line = `mkdir -p data/node2; source "$0"; choose_ports data; echo "${http_ports[*]} ${raft_ports[*]}"`
-	output := mustRun(t, newUser(t).command("bash", "-ec", line, scriptPath(t, "ports.sh")))
+	output := testkit.Run(t, newUser(t).command("bash", "-ec", line, scriptPath(t, "ports.sh")))
 	assert.Contains(t, output, "\n8221 8222 8223 2221 2222 2223\n")
 }
 
@@ -187,7 +187,7 @@ func TestMakeStopSparesTheNodesOfOthers(t *testing.T) {
 	first.startCluster(first.port)
 	require.NoError(t, os.MkdirAll(filepath.Join(second.dir, "data/node1"), 0o700))
 	for _, file := range []string{"data/run.pid", "data/node1/LOCK"} {
-		testkit.WriteFile(t, filepath.Join(second.dir, file), readFile(t, filepath.Join(first.dir, file)))
+		testkit.WriteFile(t, filepath.Join(second.dir, file), testkit.ReadFile(t, filepath.Join(first.dir, file)))
 	}
 
 	assert.Equal(t, "nothing to stop\n", second.makeStop())

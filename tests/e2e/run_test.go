@@ -61,7 +61,7 @@ func awaitFakeNodes(t *testing.T, cmd *exec.Cmd, want int) {
 }
 
 func signalFakeNode(t *testing.T, cmd *exec.Cmd, name string, sig syscall.Signal) (pid int) {
-	pid, err := strconv.Atoi(strings.TrimSpace(readFile(t, filepath.Join(cmd.Dir, "data", name, "LOCK"))))
+	pid, err := strconv.Atoi(strings.TrimSpace(testkit.ReadFile(t, filepath.Join(cmd.Dir, "data", name, "LOCK"))))
 	require.NoError(t, err)
 	require.NoError(t, syscall.Kill(pid, sig))
 	return pid
@@ -166,7 +166,7 @@ func TestMakeRunShowsOnlyRealProblemsWhileItStops(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(cmd.Dir, "node"), []byte(node), 0o700))
 	_, screen := startOnTerminal(t, cmd)
 	awaitFakeNodes(t, cmd, 3)
-	script, err := strconv.Atoi(strings.TrimSpace(readFile(t, filepath.Join(cmd.Dir, "data/run.pid"))))
+	script, err := strconv.Atoi(strings.TrimSpace(testkit.ReadFile(t, filepath.Join(cmd.Dir, "data/run.pid"))))
 	require.NoError(t, err)
 
 	require.NoError(t, syscall.Kill(script, syscall.SIGTERM))

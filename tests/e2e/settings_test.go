@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/assert"
 )
 
@@ -19,6 +21,6 @@ func TestTestsIgnoreTheUsersSettings(t *testing.T) {
 	tests.Env = append(os.Environ(), binaryVariable+"="+binary, "DBDB_DATA_DIR="+usersData, "DBDB_TOKEN_FILE=missing")
 	tests.Env = append(tests.Env, fmt.Sprint("http_proxy=http://127.0.0.1:", freePorts(1)[0]), "no_proxy=", "NO_PROXY=")
 
-	assert.Contains(t, mustRun(t, tests), "--- PASS: TestReadmeWalkthrough")
+	assert.Contains(t, testkit.Run(t, tests), "--- PASS: TestReadmeWalkthrough")
 	assert.NoDirExists(t, usersData)
 }

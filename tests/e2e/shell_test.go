@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"dbdb/tests/testkit"
+
 	"github.com/creack/pty"
 	"github.com/stretchr/testify/require"
 )
@@ -19,15 +21,7 @@ import (
 // shell runs a command that must succeed.
 func shell(t testing.TB, command ...string) string {
 	t.Helper()
-	return mustRun(t, exec.Command(command[0], command[1:]...))
-}
-
-// mustRun requires a command to succeed, and returns its stdout and stderr.
-func mustRun(t testing.TB, cmd *exec.Cmd) string {
-	t.Helper()
-	out, err := cmd.CombinedOutput()
-	require.NoError(t, err, "%s: %s", cmd, out)
-	return string(out)
+	return testkit.Run(t, exec.Command(command[0], command[1:]...))
 }
 
 // cli runs a command of a binary against the servers, and returns its exit code and output.

@@ -24,7 +24,7 @@ func TestToursCommandsInstallASnapshot(t *testing.T) {
 	require.Equal(t, "make run\n", restart, page)
 	u := newUser(t)
 	typeIn := func(lines string) string {
-		return mustRun(t, u.command("bash", "-e", "-c", strings.ReplaceAll(lines, "./bin/dbdb", binary)))
+		return testkit.Run(t, u.command("bash", "-e", "-c", strings.ReplaceAll(lines, "./bin/dbdb", binary)))
 	}
 
 	// The README has made the data directories with the default threshold.

@@ -138,7 +138,7 @@ func openWatch(t *testing.T, s *server) bool {
 }
 
 func (s *server) peakMemory() (bytes int) {
-	status := readFile(s.t, fmt.Sprintf("/proc/%d/status", s.cmd.Process.Pid))
+	status := testkit.ReadFile(s.t, fmt.Sprintf("/proc/%d/status", s.cmd.Process.Pid))
 	kB, _ := strconv.Atoi(regexp.MustCompile(`VmHWM:\s*(\d+)`).FindStringSubmatch(status)[1])
 	return kB << 10
 }

@@ -26,7 +26,7 @@ func (c *composition) script(text string) *exec.Cmd {
 // runScript runs commands of the manual that must succeed.
 func (c *composition) runScript(text string) {
 	c.t.Helper()
-	mustRun(c.t, c.script(text))
+	testkit.Run(c.t, c.script(text))
 }
 
 // task returns the command of the manual's table whose task ends with these words.
@@ -92,7 +92,7 @@ func (c *composition) recover() {
 func (c *composition) requireKeptIn(pattern string) {
 	backups := c.files(pattern)
 	require.Len(c.t, backups, 1)
-	require.Contains(c.t, readFile(c.t, backups[0]), `"key":"kept"`)
+	require.Contains(c.t, testkit.ReadFile(c.t, backups[0]), `"key":"kept"`)
 }
 
 // blocks returns the scripts of a section of the manual, which must have this many.

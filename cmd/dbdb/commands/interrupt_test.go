@@ -129,6 +129,6 @@ func TestCtrlCAfterTheLastKeyOfAnExportKeepsTheOldFile(t *testing.T) {
 
 		assert.Equal(t, exitFailure, code)
 		assert.Contains(t, stderr.String(), "was not replaced: interrupted")
-		assert.Equal(t, "old", readFile(t, path))
+		assert.Equal(t, "old", testkit.ReadFile(t, path))
 	})
 }

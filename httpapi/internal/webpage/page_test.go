@@ -50,11 +50,9 @@ func TestTimelineSpansTheHistory(t *testing.T) {
 			p := openPage(t, func() string {
 				return strings.ReplaceAll(fmt.Sprintf(report, ""), `[{"from": 1000`, fmt.Sprintf(`[{"from": %d`, 1600-seconds))
 			})
-			var share float64
-			p.Read(`document.querySelector('#node-node2 .leader').getBBox().width / document.querySelector('#axis').clientWidth`, &share)
+			share := p.Value[float64](`document.querySelector('#node-node2 .leader').getBBox().width / document.querySelector('#axis').clientWidth`)
 			assert.InDelta(t, 9/float64(seconds), share, 0.001, "node2 has been the leader for 9 s")
-			var ticks int
-			p.Read(`new Set([...document.querySelectorAll('#axis text')].map((e) => e.textContent)).size`, &ticks)
+			ticks := p.Value[int](`new Set([...document.querySelectorAll('#axis text')].map((e) => e.textContent)).size`)
 			assert.InDelta(t, 5, ticks, 3, "distinct axis labels")
 		})
 	}
@@ -64,21 +62,18 @@ func TestPageOfAnElection(t *testing.T) {
 	var event atomic.Value
 	event.Store("")
 	p := openPage(t, func() string { return fmt.Sprintf(report, event.Load()) })
-	var labels []string
-	p.Read(`[...document.querySelectorAll('.lane text')].map((e) => e.textContent)`, &labels)
+	labels := p.Value[[]string](`[...document.querySelectorAll('.lane text')].map((e) => e.textContent)`)
 	assert.Equal(t, []string{"led term 2", "leader, term 3"}, labels)
 
 	p.Click("#story summary")
 	event.Store(`{"at": 1599000000, "node": "node2", "text": "node1 is reachable"},`)
 	p.Await(`document.querySelector('#story li').textContent.includes('node1 is reachable')`)
 	assert.Contains(t, p.Text("#story [open]"), "make playground", "who copies the commands still sees them")
-	var focused string
-	p.Read(`document.activeElement.textContent`, &focused)
+	focused := p.Value[string](`document.activeElement.textContent`)
 	assert.Equal(t, "replay this election", focused, "the focus after a new event")
 
 	p.Resize(390, 844)
-	var cut []string
-	p.Read(`[...document.querySelectorAll('.address, #story pre')].filter((e) => e.scrollWidth > e.clientWidth).map((e) => e.textContent)`, &cut)
+	cut := p.Value[[]string](`[...document.querySelectorAll('.address, #story pre')].filter((e) => e.scrollWidth > e.clientWidth).map((e) => e.textContent)`)
 	assert.Empty(t, cut, "cut off on a phone")
 }
 
@@ -90,9 +85,8 @@ func TestPageIsLegibleInEachTheme(t *testing.T) {
 
 func TestPhonesLeaveKeysAndValuesAsTyped(t *testing.T) {
 	p := openPage(t, func() string { return fmt.Sprintf(report, "") })
-	var corrected []string
-	p.Read(`[...document.querySelectorAll('input, textarea')]
-		.filter((e) => !e.matches('[autocapitalize=off][autocorrect=off][spellcheck=false]')).map((e) => e.id)`, &corrected)
+	corrected := p.Value[[]string](`[...document.querySelectorAll('input, textarea')]
+		.filter((e) => !e.matches('[autocapitalize=off][autocorrect=off][spellcheck=false]')).map((e) => e.id)`)
 	assert.Empty(t, corrected)
 }
 
@@ -101,9 +95,8 @@ func TestCutOffNodeCallsTheOthersUnreachable(t *testing.T) {
 	p := openPage(t, func() string {
 		return strings.Replace(fmt.Sprintf(report, ""), `"answers": true`, `"answers": false`, 1)
 	})
-	var labels []string
-	p.Read(`[...document.querySelectorAll('#node-node1 .state > :first-child')]
-		.filter((e) => e.scrollWidth <= e.clientWidth).map((e) => e.textContent)`, &labels)
+	labels := p.Value[[]string](`[...document.querySelectorAll('#node-node1 .state > :first-child')]
+		.filter((e) => e.scrollWidth <= e.clientWidth).map((e) => e.textContent)`)
 	assert.Equal(t, []string{"unreachable"}, labels, "the label, if it fits into its column")
 }
 

@@ -19,7 +19,7 @@ func cleanFolderWith(t *testing.T, files ...string) string {
 		require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
 		testkit.WriteFile(t, path, "")
 	}
-	mustRun(t, cmd)
+	testkit.Run(t, cmd)
 	return cmd.Dir
 }
 

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -14,8 +16,8 @@ func callsOfPartition(t *testing.T, variables ...string) string {
 	require.NoError(t, os.Mkdir(filepath.Join(cmd.Dir, "bin"), 0o700))
 	const suite = "#!/bin/sh\n" + `printf '[%s]' "$@" >>calls`
 	require.NoError(t, os.WriteFile(filepath.Join(cmd.Dir, "bin/partition.test"), []byte(suite), 0o700))
-	mustRun(t, cmd)
-	return readFile(t, filepath.Join(cmd.Dir, "calls"))
+	testkit.Run(t, cmd)
+	return testkit.ReadFile(t, filepath.Join(cmd.Dir, "calls"))
 }
 
 func TestPartitionPassesOnItsVariables(t *testing.T) {

@@ -2,7 +2,6 @@ package secrets_test
 
 import (
 	"crypto/tls"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -42,11 +41,9 @@ func newExpiringPair(t *testing.T, m *apptest.Machine) *expiringPair {
 	cert2, key2 := apptest.WriteCertificateUntil(t, t.TempDir(), p.started.Add(certExpiry))
 	p.node2CertDir = filepath.Dir(cert2)
 
-	pem1, err := os.ReadFile(cert1)
-	require.NoError(t, err)
-	pem2, err := os.ReadFile(cert2)
-	require.NoError(t, err)
-	p.caFile = testkit.TempFile(t, "ca", string(pem1)+string(pem2))
+	pem1 := testkit.ReadFile(t, cert1)
+	pem2 := testkit.ReadFile(t, cert2)
+	p.caFile = testkit.TempFile(t, "ca", pem1+pem2)
 
 	p.node1, p.node2 = m.NewNode("node1"), m.NewNode("node2")
 	p.node1.Start("--bootstrap", "--tls-cert", cert1, "--tls-key", key1, "--tls-ca", p.caFile)
