@@ -11,7 +11,7 @@ import (
 
 // releaseNumber is in the source, because an archive of the source has no git tags. The Makefile
 // reads this line.
-const releaseNumber = "1.15.0"
+const releaseNumber = "1.16.0"
 
 // Release returns the release of this binary, followed by its commit if the build recorded one, as in
 // 1.0.0+2564bd55988b.
