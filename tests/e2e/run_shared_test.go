@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -63,8 +64,8 @@ func (u user) makeStop() string {
 
 func (u user) dbdb(args ...string) string { return testkit.Run(u.t, u.command(binary, args...)) }
 
-// startCluster starts make run, waits until three nodes serve from wantPort upward, and returns their log.
-func (u user) startCluster(wantPort int) *testkit.Buffer {
+// launch starts make run, and returns the log of its nodes.
+func (u user) launch() *testkit.Buffer {
 	needsFastMachine(u.t)
 	var log testkit.Buffer
 	cmd := u.makeRun()
@@ -74,13 +75,19 @@ func (u user) startCluster(wantPort int) *testkit.Buffer {
 		_ = cmd.Process.Signal(syscall.SIGTERM) // make stop may have ended it.
 		assert.NoError(u.t, cmd.Wait(), log.String())
 	})
+	return &log
+}
+
+// startCluster starts make run, waits until three nodes serve from wantPort upward, and returns their log.
+func (u user) startCluster(wantPort int) *testkit.Buffer {
+	log := u.launch()
 	for k := range 3 {
 		testkit.Eventually(u.t, "a node is ready", func() bool {
 			status, _, _ := fetch("GET", fmt.Sprintf("http://localhost:%d/readyz", wantPort+k), "")
 			return status == 200
 		})
 	}
-	return &log
+	return log
 }
 
 func TestTwoUsersEachRunACluster(t *testing.T) {
@@ -123,6 +130,20 @@ func TestMakeRunJoinsANodeThatWasRestartedByHand(t *testing.T) {
 	u.startCluster(u.port)
 
 	u.dbdb("set", "hello", "world")
+}
+
+// The data of node2 and node3 is unusable, so they exit. They might have had the keys, which node1 has lost.
+func TestEmptyNodeOfMakeRunWaitsForItsPeers(t *testing.T) {
+	u := newUser(t)
+	for _, name := range []string{"node2", "node3"} {
+		require.NoError(t, os.MkdirAll(filepath.Join(u.dir, "data", name), 0o700))
+		testkit.WriteFile(t, filepath.Join(u.dir, "data", name, "identity.json"), "damaged")
+	}
+	testkit.WriteFile(t, filepath.Join(u.dir, "data/http-port"), strconv.Itoa(u.port))
+
+	log := u.launch()
+
+	testkit.Eventually(t, "node1 waits", func() bool { return strings.Contains(log.String(), "node1 is waiting for --peers") })
 }
 
 // The tour freezes a node, and restarts one by hand. The script of make run does not know such a node.

@@ -136,6 +136,7 @@ func TestDockerCompose(t *testing.T) {
 	t.Parallel()
 	c := newComposition(t)
 	c.up()
+	require.Equal(t, "node1", leaderOf(t, c.servers).name, "the first leader")
 	_, curls := walkthrough(t)
 	for k, s := range c.servers {
 		runCurls(t, curls.matching(t, basicCurl), map[string]int{"8221": s.httpPort, "8222": c.servers[(k+1)%3].httpPort})
