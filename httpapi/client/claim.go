@@ -30,6 +30,8 @@ type claim struct {
 
 	index   uint64 // 0 while the client does not own the key
 	cluster string
+
+	onOtherCluster func(error) // is optional; see call
 }
 
 // validateClaim rejects invalid arguments before the caller waits for the key.
@@ -71,7 +73,7 @@ func (c *claim) renew(ctx context.Context) error {
 	_, err := c.client.run(exempt(ctx), call{
 		Method: http.MethodPost, Path: keyPath(c.key) + "?renew=true",
 		Header: http.Header{"If-Match": {fmt.Sprintf(`"%d"`, c.index)}},
-		hedged: true, binding: boundTo(c.cluster),
+		hedged: true, binding: boundTo(c.cluster), onOtherCluster: c.onOtherCluster,
 	})
 	if e, ok := errors.AsType[*Error](err); ok && (e.Code == "unknown_key" || e.Code == "condition_failed") {
 		return ErrLeaseLost

@@ -165,3 +165,19 @@ func TestListedRegistrationOutlastsARejection(t *testing.T) {
 		assert.NoError(t, <-worker.changes)
 	})
 }
+
+func TestRegistrationNamesTheClusterThatFollowsAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		own := newNode(t)
+		c, replace := replaceable(own)
+		worker := listedInstance(t, c)
+		own.cluster.Nodes[0].Stop()
+		require.ErrorIs(t, <-worker.changes, client.ErrUnavailable)
+
+		replace(newNode(t))
+		time.Sleep(time.Minute)
+
+		require.Len(t, worker.changes, 1)
+		assert.ErrorContains(t, <-worker.changes, "belongs to another cluster")
+	})
+}
