@@ -124,8 +124,8 @@ func CheckServing(t *testing.T, nodes ...*Node) {
 }
 
 // StoppedPair starts a cluster of two voters, sets x to "node1", and stops both nodes.
-func (m *Machine) StoppedPair(bootstrapFlags ...string) (node1, node2 *Node) {
-	node1, node2 = m.NewPair(bootstrapFlags...)
+func (m *Machine) StoppedPair() (node1, node2 *Node) {
+	node1, node2 = m.NewPair()
 	CheckServing(m.T, node1, node2)
 	ShutDownAll(node2, node1)
 	return node1, node2

@@ -54,6 +54,8 @@ const (
 	SavedKeys = `{"key":"user/1","value":"Ada","index":8}` + "\n" + `{"key":"user/2","value":"Grace","index":9}` + "\n"
 	// WholeBackup is a backup of SavedKeys.
 	WholeBackup = SavedKeys + `{"index":9,"since":"3f2a61d0-9","prefix":"","keyCount":2,"keyChecksum":4001703599}` + "\n"
+	// EmptyBackup has no keys. Its restore creates an empty cluster whose log index has jumped.
+	EmptyBackup = `{"since":"0-0","prefix":"","keyCount":0}`
 	// CurlMarker ends a backup of any keys.
 	CurlMarker = `{"index":9,"since":"3f2a61d0-9"}`
 )

@@ -176,7 +176,7 @@ func TestClientLeavesTheOldClusterOnceMostEndpointsBelongToTheRecoveredOne(t *te
 // A watch gets no positions, so only its markers tell the client how far the restored cluster's index has jumped.
 func TestWatchDoesNotReturnToAnOldMajorityWhoseIndexHasJumpedToo(t *testing.T) {
 	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
-		old := m.NewNode("old").Start("--bootstrap", "--advance-index").AwaitReady()
+		old := m.NewNode("old").RestoreFrom(apptest.EmptyBackup).Start().AwaitReady()
 		old.ShutDown()
 		restored := m.NewNode("restored").RestoreFrom(apptest.WholeBackup).Start().AwaitReady()
 		next, stop := iter.Pull2(newClient(m, old, restored).Watch(t.Context(), ""))
@@ -202,7 +202,7 @@ func TestClientWithOneEndpointStaysWhileItsClusterServesElsewhere(t *testing.T) 
 
 		stranger := m.NewNode("stranger")
 		stranger.HTTPPort = node1.HTTPPort
-		apptest.CheckServing(t, stranger.Start("--bootstrap", "--advance-index").AwaitReady())
+		apptest.CheckServing(t, stranger.RestoreFrom(apptest.EmptyBackup).Start().AwaitReady())
 
 		assert.Equal(t, "node1", settledX(t, c))
 	})
@@ -219,7 +219,7 @@ func TestStrayedClientDoesNotReturn(t *testing.T) {
 				apptest.ShutDownAll(node1, node2, node3)
 				stray := m.NewNode(name)
 				stray.HTTPPort = node3.HTTPPort // Its Raft port is new, so the first cluster's leader cannot stop it.
-				apptest.CheckServing(t, stray.Start("--bootstrap", "--advance-index").AwaitReady())
+				apptest.CheckServing(t, stray.RestoreFrom(apptest.EmptyBackup).Start().AwaitReady())
 				require.Equal(t, name, settledX(t, c))
 
 				apptest.Revive(node1, node2)

@@ -251,7 +251,10 @@ func TestRecoveryStartsFromTermOfLastEntry(t *testing.T) {
 
 func TestDamagedSnapshotPreventsRecoveryAndStart(t *testing.T) {
 	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
-		node1, _ := m.StoppedPair("--advance-index") // This flag makes node1 write a snapshot.
+		node1 := m.NewNode("node1").RestoreFrom(apptest.EmptyBackup).Start().AwaitReady() // A restore writes a snapshot.
+		node2 := node1.GrowBy("node2")[0]
+		apptest.CheckServing(t, node1, node2)
+		apptest.ShutDownAll(node2, node1)
 		files, _ := filepath.Glob(filepath.Join(node1.Dir, "snapshots", "*.snapshot"))
 		require.Len(t, files, 1)
 		file := files[0]
@@ -414,13 +417,14 @@ func TestFencingTokensRiseAcrossRecoveries(t *testing.T) {
 	})
 }
 
-func TestFencingTokensRiseInANewClusterWithAdvanceIndex(t *testing.T) {
+func TestFencingTokensRiseAfterTheRestoreOfAnEmptyBackup(t *testing.T) {
 	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
-		last := fencingToken(m.NewNode("lost").Start("--bootstrap", "--advance-index").AwaitReady())
+		last := fencingToken(m.NewNode("lost").RestoreFrom(apptest.EmptyBackup).Start().AwaitReady())
 		nodes, peers := m.NewPeers()
-		for _, n := range nodes {
-			n.Start(peers, "--advance-index")
-		}
+
+		nodes[0].RestoreFrom(apptest.EmptyBackup)
+		apptest.StartAll(nodes, peers)
+
 		apptest.AwaitOneCluster(t, nodes...)
 		assert.Greater(t, fencingToken(nodes[2]), last+1000)
 	})

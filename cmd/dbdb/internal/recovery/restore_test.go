@@ -142,9 +142,28 @@ func TestRestoreRefusesADamagedExport(t *testing.T) {
 
 		assert.Equal(t, app.ExitData, code)
 		assert.Contains(t, stderr, "does not match its checksum")
-		assert.NotContains(t, stderr, "import", "an import would store the damage")
+		assert.NotContains(t, stderr, "dbdb import", "only the lines of a diff may be imported, and not the backup")
 		assert.NoDirExists(t, n.Dir)
 		n.RestoreFrom(backup)
+	})
+}
+
+// The scratch node's index is low, so the advice must not end with that node.
+func TestSalvageOfADamagedBackupKeepsFencingTokensRising(t *testing.T) {
+	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
+		lost := m.NewNode("lost").RestoreFrom(apptest.WholeBackup).Start().AwaitReady()
+		lastToken := fencingToken(lost)
+		n := m.NewNode("node1")
+		_, _, advice := n.RunRestore(apptest.SavedKeys, "--yes") // The backup has lost its marker.
+		require.Regexp(t, "scratch node.*dbdb diff.*import.*restore the export", advice)
+
+		scratch := m.NewNode("scratch").Start("--bootstrap").AwaitReady()
+		_, differences, _ := m.RunOnce(nil, "diff", testkit.TempFile(t, "cut.jsonl", apptest.SavedKeys), "--http", scratch.Addr())
+		scratch.OutputOf("import", testkit.TempFile(t, "differences.jsonl", differences))
+		n.RestoreFrom(scratch.OutputOf("export")).Start().AwaitReady()
+
+		assert.Contains(t, n.OutputOf("get", "user/2"), "Grace")
+		assert.Greater(t, fencingToken(n), lastToken)
 	})
 }
 

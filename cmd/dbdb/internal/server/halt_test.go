@@ -6,7 +6,6 @@ import (
 	"os"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -29,12 +28,25 @@ func pastedOverrule(n *apptest.Node) []string {
 }
 
 // accidentalFounder returns a stopped trio whose node1 has lost its data, and now serves a second cluster.
-func accidentalFounder(m *apptest.Machine, flags ...string) (node1, node2, node3 *apptest.Node) {
+func accidentalFounder(m *apptest.Machine) (node1, node2, node3 *apptest.Node) {
+	node1, node2, node3 = trioWithoutDataOfNode1(m)
+	apptest.CheckServing(m.T, node1.Start("--bootstrap").AwaitReady())
+	return node1, node2, node3
+}
+
+// restoredFounder is like accidentalFounder, but node1's second cluster comes from a restore, so its index has jumped.
+func restoredFounder(m *apptest.Machine) (node1, node2, node3 *apptest.Node) {
+	node1, node2, node3 = trioWithoutDataOfNode1(m)
+	apptest.CheckServing(m.T, node1.RestoreFrom(apptest.EmptyBackup).Start().AwaitReady())
+	return node1, node2, node3
+}
+
+// trioWithoutDataOfNode1 returns three stopped nodes.
+func trioWithoutDataOfNode1(m *apptest.Machine) (node1, node2, node3 *apptest.Node) {
 	node1, node2, node3 = m.NewTrio()
 	apptest.CheckServing(m.T, node2)
 	apptest.ShutDownAll(node1, node2, node3)
 	apptest.LoseData(node1)
-	apptest.CheckServing(m.T, node1.Start(append(flags, "--bootstrap")...).AwaitReady())
 	return node1, node2, node3
 }
 
@@ -138,8 +150,11 @@ func TestGrownOrJumpedClusterHaltsOnlyWhenALeaderCalls(t *testing.T) {
 	for name, hasJumped := range map[string]bool{"grown": false, "jumped": true} {
 		t.Run(name, func(t *testing.T) {
 			apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
-				node1, node2, node3 := accidentalFounder(m, "--advance-index="+strconv.FormatBool(hasJumped))
-				if !hasJumped {
+				var node1, node2, node3 *apptest.Node
+				if hasJumped {
+					node1, node2, node3 = restoredFounder(m)
+				} else {
+					node1, node2, node3 = accidentalFounder(m)
 					node1.GrowBy("node4")
 				}
 
@@ -234,7 +249,7 @@ func TestRealClusterReturnsBesideAnAccidentalOne(t *testing.T) {
 
 func TestReplacementWithASecondMemberDoesNotHaltForTheOldLeader(t *testing.T) {
 	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
-		node1, node2, node3 := accidentalFounder(m, "--advance-index")
+		node1, node2, node3 := restoredFounder(m)
 		node1.GrowBy("node4")
 
 		apptest.Revive(node2, node3)

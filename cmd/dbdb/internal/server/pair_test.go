@@ -1,7 +1,6 @@
 package server_test
 
 import (
-	"os"
 	"testing"
 	"time"
 
@@ -15,20 +14,24 @@ import (
 // This file tests what the nodes advise in a cluster of two, where one failure leaves no quorum.
 
 // wipedFounder returns a pair whose node1 has lost its data, and has started a second cluster while node2 was down.
-func wipedFounder(m *apptest.Machine, t *testing.T, flags ...string) (node1, node2 *apptest.Node) {
-	node1, node2 = m.NewPair()
-	apptest.CheckServing(t, node1, node2)
-	apptest.ShutDownAll(node1, node2)
-	require.NoError(t, os.RemoveAll(node1.Dir))
-	node1.Start(append(flags, "--bootstrap")...).AwaitReady()
+// begin starts node1 in that cluster.
+func wipedFounder(m *apptest.Machine, begin func(node1 *apptest.Node)) (node1, node2 *apptest.Node) {
+	node1, node2 = m.StoppedPair()
+	apptest.LoseData(node1)
+	begin(node1)
+	node1.AwaitReady()
 	node2.Start("--join", node1.Addr())
 	node1.AwaitLog("split brain: node1 is in cluster ")
 	return node1, node2
 }
 
+func byBootstrap(n *apptest.Node) { n.Start("--bootstrap") }
+
+func byRestore(n *apptest.Node) { n.RestoreFrom(apptest.EmptyBackup).Start() }
+
 func TestWipedFounderOfAPairHaltsDurably(t *testing.T) {
 	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
-		node1, node2 := wipedFounder(m, t)
+		node1, node2 := wipedFounder(m, byBootstrap)
 		node1.AwaitHalt("by accident")
 		apptest.ShutDownAll(node1, node2)
 
@@ -38,7 +41,7 @@ func TestWipedFounderOfAPairHaltsDurably(t *testing.T) {
 
 func TestFounderWithAJumpReportsASplitBrainWhileItLasts(t *testing.T) {
 	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
-		node1, node2 := wipedFounder(m, t, "--advance-index")
+		node1, node2 := wipedFounder(m, byRestore)
 
 		for range 30 {
 			time.Sleep(time.Second)
@@ -55,7 +58,7 @@ func TestFounderWithAJumpReportsASplitBrainWhileItLasts(t *testing.T) {
 
 func TestSurvivorOfAPairReportsTheSecondCluster(t *testing.T) {
 	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
-		_, node2 := wipedFounder(m, t, "--advance-index")
+		_, node2 := wipedFounder(m, byRestore)
 		time.Sleep(time.Second) // Wait until node1 has rejected a connection from node2.
 		assert.Regexp(t, `2 of 2 are needed\. node1 belongs to another cluster\. .*"Two clusters"`, m.StatusAt(node2))
 	})
@@ -64,7 +67,7 @@ func TestSurvivorOfAPairReportsTheSecondCluster(t *testing.T) {
 // node2 has the only good copy, and its old command line names the accidental cluster.
 func TestSurvivorOfAPairIsRecoveredBesideTheHaltedFounder(t *testing.T) {
 	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
-		node1, node2 := wipedFounder(m, t)
+		node1, node2 := wipedFounder(m, byBootstrap)
 		node1.AwaitHalt("by accident")
 		apptest.ShutDownAll(node1, node2)
 		code, _, stderr := node2.RunRecover("--yes")

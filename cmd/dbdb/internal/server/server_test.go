@@ -15,10 +15,13 @@ import (
 	"time"
 
 	"dbdb/cmd/dbdb/dbdbtest"
+	"dbdb/cmd/dbdb/internal/apptest"
+	"dbdb/cmd/dbdb/internal/recovery"
 	"dbdb/cmd/dbdb/internal/server"
 	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // Two empty nodes of three must not create a cluster, because the third node may hold an existing cluster's data.
@@ -83,11 +86,17 @@ func TestSingleNodeListedByAnAliasBootstraps(t *testing.T) {
 	})
 }
 
-// With --advance-index, a cluster begins with a snapshot of an empty store. A node that restarts alone has
+// The restore of an empty backup begins with a snapshot of an empty store. A node that restarts alone has
 // applied only that snapshot, and must not serve stale reads from it.
 func TestStaleReadNeedsLeaderAfterRestartFromEmptySnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 2, func(cfg *server.Config) { cfg.AdvanceIndex = true })
+		c := newUnstarted(t, 2)
+		restore := recovery.Config{DataDir: c.Nodes[0].Dir, NodeID: "node1", Confirmed: true, Out: t.Output()}
+		require.NoError(t, recovery.Restore(t.Context(), restore, strings.NewReader(apptest.EmptyBackup)))
+		c.Nodes[0].Start()
+		c.Nodes[1].Start()
+		c.awaitResponse(c.Nodes[1], "GET", "/readyz", http.StatusOK, "")
+		c.Leader()
 		c.requireResponse(c.Nodes[0], "PUT", "/v1/kv/x", http.StatusNoContent, "")
 
 		for _, n := range c.Nodes { // node1 wrote the snapshot, and node2 received it.

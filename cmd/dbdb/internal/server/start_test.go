@@ -340,7 +340,7 @@ func TestNodeExitsIfItsDataDirectoryIsAFile(t *testing.T) {
 // If the node skipped the data that it cannot decode, its reads would miss the writes of the newer version.
 func TestNodeExitsOnDataOfNewerVersion(t *testing.T) {
 	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
-		node1 := m.NewNode("node1").Start("--bootstrap", "--advance-index").AwaitReady()
+		node1 := m.NewNode("node1").RestoreFrom(apptest.EmptyBackup).Start().AwaitReady()
 		st := node1.Status()
 		next, term, self := st.LastIndex+1, st.Term, raft.NodeID(st.ID)
 		node1.ShutDown()
