@@ -86,18 +86,18 @@ func (inv *invocation) applyBatches(ctx context.Context, h batchHandler, queue [
 		case len(batch) == 1:
 			return batch[0].blame(err)
 		default:
-			// The halves come first, so that a file of wrong lines fails after a few requests.
+			// The halves come first, so that a file of denied keys fails after a few requests.
 			queue = append(halves, queue...)
 		}
 	}
 	return nil
 }
 
-// rejectsSomeKey reports whether a part of a rejected batch might succeed. That is so if a line is invalid, or if the
-// keys are not all under one prefix of a scoped token.
+// rejectsSomeKey reports whether a part of a rejected batch might succeed. That is so if the keys are not all under
+// one prefix of a scoped token, or if the batch is too large for a proxy.
 func rejectsSomeKey(err error) bool {
 	e, ok := errors.AsType[*client.Error](err)
-	statuses := []int{http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusForbidden}
+	statuses := []int{http.StatusRequestEntityTooLarge, http.StatusForbidden}
 	return ok && errors.Is(e, client.ErrRejected) && slices.Contains(statuses, e.Status)
 }
 

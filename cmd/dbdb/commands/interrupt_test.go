@@ -6,13 +6,13 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
 	"dbdb/tests/testkit"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // This file tests a Ctrl-C that comes at the end of a command's input, or just before the command's change.
@@ -85,14 +85,17 @@ func (s spreadingSignal) Err() error {
 func TestImportSendsNoLastBatchWhileCtrlCSpreads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
-		var isInterrupted atomic.Bool
-		ctx := spreadingSignal{Context: t.Context(), hasEnded: isInterrupted.Load}
-		input := interruptedPipe{
-			output:    strings.NewReader(`{"key":"a","value":"1"}`),
-			interrupt: func() { isInterrupted.Store(true) },
+		// The blank lines keep the import from reaching the end of the file before it has put the key into a batch.
+		text := linesOf("a") + strings.Repeat("\n", 100_000)
+		file, err := os.Open(testkit.TempFile(t, "keys", text))
+		require.NoError(t, err)
+		defer file.Close()
+		isAtEnd := func() bool { // The first pass does not move the file's offset.
+			offset, _ := file.Seek(0, io.SeekCurrent)
+			return offset == int64(len(text))
 		}
 
-		code := n.exec(ctx, input, io.Discard, io.Discard, "import")
+		code := n.exec(spreadingSignal{Context: t.Context(), hasEnded: isAtEnd}, file, io.Discard, io.Discard, "import")
 
 		assert.Equal(t, exitFailure, code)
 		assert.Empty(t, n.keys())

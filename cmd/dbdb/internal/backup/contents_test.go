@@ -68,9 +68,9 @@ func TestIncompleteOrDamagedFilesAreNotWhole(t *testing.T) {
 	with := func(fields string) string { return `{"key":"a",` + fields + "}" + curlMarker }
 	cases := []struct{ text, message string }{
 		{"", "the input is empty"},
-		{ada + grace, "lacks the last line"},
+		{ada + grace, "the backup is incomplete"},
 		{ada + grace + marker[:20], "line 3 is not valid JSON"},
-		{ada + `{"index":9,"since":"3f2a61d0-9","more":true}`, "lacks the last line"},
+		{ada + `{"index":9,"since":"3f2a61d0-9","more":true}`, "the backup is incomplete"},
 		{ada + curlMarker + grace + curlMarker, "several backups or pages"},
 		{grace + marker, "key count is 1"},
 		{ada + strings.Replace(grace, "/2", "/3", 1) + marker, "renamed"},

@@ -197,7 +197,7 @@ func (o *object) line(number int) (Line, error) {
 	if !utf8.Valid(l.Raw.Key) || !utf8.Valid(l.Raw.Value) {
 		return Line{}, fmt.Errorf("line %d is not UTF-8: save the file as UTF-8", number)
 	}
-	l.entry, l.entryErr = l.decode() // The caller, or the node that gets the line, reports an invalid entry.
+	l.entry, l.entryErr = l.decode() // The caller reports an invalid entry.
 	l.Key = l.entry.Key
 	return l, nil
 }
