@@ -32,6 +32,7 @@ func TestRestoreOfDeletedKeysKeepsLaterWrites(t *testing.T) {
 // The other key's value looks like the lines that grep selects.
 func TestRestoreOfOnePrefixLeavesOtherKeysDeleted(t *testing.T) {
 	t.Parallel()
+	needsProgram(t, "jq")
 	r, node1 := newBackedUpNode(t)
 	r.run(`dbdb set other '{"key":"user/9","since":1}'; dbdb export --to all.jsonl; dbdb del other; dbdb del user/2`)
 

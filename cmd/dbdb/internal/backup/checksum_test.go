@@ -91,9 +91,9 @@ func TestEditedBackupIsWholeWithoutTheFieldsThatItsErrorNames(t *testing.T) {
 		advice: `jq -c 'del\(.checksum\)'`,
 		fields: []string{checksumField},
 	}, {
-		edited: strings.Replace(checkedBackup, `{"key":"binary","base64":"/wA=","index":7}`, "", 1),
-		advice: `remove "keyCount" and any "checksum" from its last line`,
-		fields: []string{`,"keyCount":3`, checksumField},
+		edited: strings.NewReplacer(`{"key":"binary","base64":"/wA=","index":7}`, "", checksumField, "").Replace(checkedBackup),
+		advice: `remove "keyCount" from its last line`,
+		fields: []string{`,"keyCount":3`},
 	}, {
 		edited: ada + `{"index":9,"since":"3f2a61d0-8"}`,
 		advice: `has 9 in "index", but 8 in "since".* remove "index" from its last line`,
