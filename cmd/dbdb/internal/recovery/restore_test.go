@@ -102,19 +102,20 @@ func TestPlanSaysThatABackupWithoutAPrefixMustBeWhole(t *testing.T) {
 	assert.Contains(t, stdout, "It must have all keys")
 }
 
-func TestRestoreThatWaitsForItsInputCanBeInterrupted(t *testing.T) {
+func TestInterruptedRestoreDoesNotCallItsBackupDamaged(t *testing.T) {
 	apptest.InVirtualTime(t, func(t *testing.T, m *apptest.Machine) {
 		silent, writer := io.Pipe()
 		defer writer.Close()
+		halfBackup := io.MultiReader(strings.NewReader(apptest.SavedKeys), silent)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		args := []string{"recover", "--from", "-", "--node-id", "node1", "--data-dir", t.TempDir()}
 		var stderr strings.Builder
 
-		code := m.Run(ctx, args, nil, cli.Streams{In: silent, Out: io.Discard, Err: &stderr})
+		code := m.Run(ctx, args, nil, cli.Streams{In: halfBackup, Out: io.Discard, Err: &stderr})
 
-		assert.NotZero(t, code)
-		assert.Contains(t, stderr.String(), "interrupted")
+		assert.Equal(t, app.ExitFailure, code)
+		assert.Equal(t, "dbdb: interrupted: nothing was changed\n", stderr.String())
 	})
 }
 
