@@ -85,6 +85,8 @@ func TestShellRecipesFailAgainstADeadNode(t *testing.T) {
 		assert.Contains(t, []int{1, 7, 203}, cmd.ProcessState.ExitCode(), "%s\n%s", recipe, out)
 		assert.NotRegexp(t, "the job ran|usage:|command not found", string(out), recipe)
 		assert.Equal(t, backup, testkit.ReadFile(t, backupPath), recipe)
+		newBackups, _ := filepath.Glob(filepath.Join(dead.dir, "all-*.jsonl"))
+		assert.Empty(t, newBackups, recipe)
 	}
 }
 
@@ -94,8 +96,8 @@ func TestBackupWithCurlFailsAtASignInRedirect(t *testing.T) {
 	needsProgram(t, "curl")
 	proxy := httptest.NewServer(http.RedirectHandler("/sign-in", http.StatusFound))
 	defer proxy.Close()
-	recipe := regexp.MustCompile("`(curl [^`]*all.jsonl)`").FindStringSubmatch(testkit.ReadFile(t, backupPage))
-	require.NotNil(t, recipe, "%s has no curl that writes all.jsonl", backupPage)
+	recipe := regexp.MustCompile("`(curl [^`]*\\.jsonl)`").FindStringSubmatch(testkit.ReadFile(t, backupPage))
+	require.NotNil(t, recipe, "%s has no curl that writes a backup", backupPage)
 	cmd := exec.Command("bash", "-c", nodeAddress.ReplaceAllString(recipe[1], proxy.Listener.Addr().String()))
 	cmd.Dir = t.TempDir()
 
@@ -103,5 +105,6 @@ func TestBackupWithCurlFailsAtASignInRedirect(t *testing.T) {
 
 	assert.Error(t, err)
 	assert.Contains(t, string(out), "redirects")
-	assert.NoFileExists(t, filepath.Join(cmd.Dir, "all.jsonl"))
+	backups, _ := filepath.Glob(filepath.Join(cmd.Dir, "*.jsonl"))
+	assert.Empty(t, backups)
 }

@@ -162,7 +162,7 @@ func TestRepairOfAllKeysSavesTheWritesThatItUndoes(t *testing.T) {
 	o.follow(shellExamples(t, backupPage, "Restore all keys")...)
 
 	o.assertKeys(withoutLastWrite)
-	assert.Contains(t, o.run("cat undone.jsonl"), "Edsger")
+	assert.Contains(t, o.run("cat undone-*.jsonl"), "Edsger")
 }
 
 func TestRepairOfANewAddress(t *testing.T) {

@@ -53,6 +53,7 @@ func (c *composition) recovery() composeRecovery {
 func (c *composition) restore() {
 	app := startApplication(c.t, c.servers)
 	c.runScript(c.task("Back up"))
+	c.runScript("mv all-*.jsonl all.jsonl")
 	for _, s := range c.servers {
 		s.markDown()
 	}
