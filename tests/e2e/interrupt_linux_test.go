@@ -3,7 +3,9 @@ package e2e
 import (
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -41,4 +43,20 @@ func TestSignalStoresNoHalfValue(t *testing.T) {
 			require.Empty(t, stderr, "the command has handled the signal, and so could have missed it")
 		}
 	}
+}
+
+// A signal that is caught this early may be handled only after the command has read half a value.
+func TestSetCatchesNoSignalBeforeItReadsItsValue(t *testing.T) {
+	t.Parallel()
+	tokenFile := filepath.Join(t.TempDir(), "token")
+	require.NoError(t, syscall.Mkfifo(tokenFile, 0o600))
+	set := exec.Command(binary, "set", "x", "--token-file", tokenFile, "--http", newSingleNode(t).address())
+	require.NoError(t, set.Start())
+	token, err := os.OpenFile(tokenFile, os.O_WRONLY, 0) // This waits until the command opens the file.
+	require.NoError(t, err)
+
+	require.NoError(t, set.Process.Signal(syscall.SIGTERM))
+	require.NoError(t, token.Close())
+
+	require.EqualError(t, set.Wait(), "signal: terminated")
 }
