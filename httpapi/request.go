@@ -91,10 +91,10 @@ func readBody(w http.ResponseWriter, r *http.Request) (body []byte, err error) {
 		// A resumed upload (curl -C) sends only the end of a file, which would replace the whole value.
 		return nil, api.PartialBody.Because("send the whole body, without Content-Range")
 	}
-	if r.ContentLength > maxBodyBytes {
+	if r.ContentLength > api.MaxBodyBytes {
 		err = &http.MaxBytesError{}
 	} else {
-		body, err = io.ReadAll(http.MaxBytesReader(w, r.Body, maxBodyBytes))
+		body, err = io.ReadAll(http.MaxBytesReader(w, r.Body, api.MaxBodyBytes))
 	}
 	if err == nil {
 		return body, nil
@@ -106,7 +106,7 @@ func readBody(w http.ResponseWriter, r *http.Request) (body []byte, err error) {
 	case errors.As(err, &rejection):
 		return nil, rejection
 	case errors.As(err, &tooLarge):
-		return nil, api.BodyTooLarge.Because("the body is larger than %d bytes", maxBodyBytes)
+		return nil, api.BodyTooLarge.Because("the body is larger than %d bytes", api.MaxBodyBytes)
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return nil, api.RequestTimeout.Because("timed out reading the body")
 	}

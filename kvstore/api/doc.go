@@ -18,5 +18,5 @@
 //   - storage.go: the store's size and quota.
 //   - certificate.go: the validity period of an HTTPS certificate.
 //   - permissions.go: the keys that a token may read and write.
-//   - json.go: the encoding of a body.
+//   - json.go: the encoding of a body, and its limit.
 package api

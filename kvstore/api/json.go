@@ -5,6 +5,10 @@ import (
 	"encoding/json"
 )
 
+// MaxBodyBytes limits the body of a request. It fits the largest key and the largest value, even if JSON spells every
+// byte as a six-byte escape.
+const MaxBodyBytes = 8 << 20
+
 // JSON encodes the body of a request or a response, as one line. It panics if v cannot be encoded.
 func JSON(v any) []byte {
 	var body bytes.Buffer

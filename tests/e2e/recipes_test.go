@@ -20,7 +20,7 @@ var (
 	inlineRecipe = regexp.MustCompile("`((?:dbdb|curl|docker-compose|kubectl) [^`\n]* [|>] [^`\n]*)`")
 	// pipelineAtPrompt matches a command whose exit code may not be that of dbdb. A quotation can span lines.
 	pipelineAtPrompt = regexp.MustCompile(`(?m)^ *\$ ([^'\n]* (?:\||&&) (?:[^'\n]|'[^']*')*)$`)
-	sendsRequest     = regexp.MustCompile(`curl .*localhost:|dbdb (get|set|del|lock|list|watch|export|import|status|members|transfer|finalize|health)\b`)
+	sendsRequest     = regexp.MustCompile(`curl .*localhost:|dbdb (get|set|del|txn|lock|list|watch|export|import|status|members|transfer|finalize|health)\b`)
 	// These recipes run until they are stopped. The registration script has its own tests.
 	runsForever = regexp.MustCompile(`exec \./server|status --watch|make playground`)
 
@@ -107,4 +107,47 @@ func TestBackupWithCurlFailsAtASignInRedirect(t *testing.T) {
 	assert.Contains(t, string(out), "redirects")
 	backups, _ := filepath.Glob(filepath.Join(cmd.Dir, "*.jsonl"))
 	assert.Empty(t, backups)
+}
+
+// moveKey runs the recipe that moves user/1 to user/2 after the setup. It returns the recipe's exit code, and all keys
+// without their indexes.
+func moveKey(t *testing.T, s *server, setup string) (code int, keys string) {
+	needsProgram(t, "jq")
+	testkit.Run(t, s.script("dbdb del --prefix user/ && "+setup))
+	move := s.script(scripts(t, recipesPage, "Change several keys together")[0])
+	_ = move.Run()
+	return move.ProcessState.ExitCode(), testkit.Run(t, s.script("dbdb list | jq -jc 'del(.index)'"))
+}
+
+func TestMoveRecipeKeepsTheValueAndTheTTL(t *testing.T) {
+	t.Parallel()
+	s := startSingleNode(t)
+	for setup, want := range map[string]string{
+		`dbdb set user/1 Ada`:                      `{"key":"user/2","value":"Ada"}`,
+		`dbdb set user/1 ""`:                       `{"key":"user/2","value":""}`,
+		`printf '\377' | dbdb set user/1 --ttl 1h`: `{"key":"user/2","base64":"/w==","ttl":3600}`,
+	} {
+		code, keys := moveKey(t, s, setup)
+
+		assert.Zero(t, code, setup)
+		assert.Equal(t, want, keys, setup)
+	}
+}
+
+func TestMoveRecipeCreatesNothingFromAMissingKey(t *testing.T) {
+	t.Parallel()
+
+	code, keys := moveKey(t, startSingleNode(t), "true")
+
+	assert.Equal(t, 3, code)
+	assert.Empty(t, keys)
+}
+
+func TestMoveRecipeOverwritesNoKey(t *testing.T) {
+	t.Parallel()
+
+	code, keys := moveKey(t, startSingleNode(t), "dbdb set user/1 Ada && dbdb set user/2 Grace")
+
+	assert.Equal(t, 5, code)
+	assert.Equal(t, `{"key":"user/1","value":"Ada"}{"key":"user/2","value":"Grace"}`, keys)
 }

@@ -34,6 +34,7 @@ func (p interruptedPipe) Read(buffer []byte) (int, error) {
 func TestInputThatCtrlCHasEndedIsNotStored(t *testing.T) {
 	cases := []struct{ command, input string }{
 		{"set a", "first half"},
+		{"txn", moveAToB},
 		{"import", `{"key":"a","value":"1"}`},
 		{"import --skip-existing", `{"key":"a","value":"1"}`},
 		{"import", largeLines(`,"index":1`)},
