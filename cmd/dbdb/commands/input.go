@@ -11,6 +11,7 @@ import (
 
 	"dbdb/cmd/dbdb/internal/cli"
 	"dbdb/cmd/dbdb/internal/limits"
+	"dbdb/cmd/dbdb/internal/terminal"
 	"dbdb/kvstore/api"
 )
 
@@ -32,7 +33,7 @@ func newInput(ctx context.Context, s cli.Streams) (input, error) {
 	}
 	limits.LimitHeap() // Otherwise the garbage of the import could grow as large as the spool.
 	held := &spool{limit: pipeLimit()}
-	pipe := Input(ctx, s, "JSON lines")
+	pipe := terminal.Input(ctx, s, "JSON lines")
 	return input{first: io.TeeReader(pipe, held), seen: held, second: held}, nil
 }
 

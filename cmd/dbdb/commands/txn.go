@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"dbdb/cmd/dbdb/internal/cli"
+	"dbdb/cmd/dbdb/internal/terminal"
 	"dbdb/httpapi/client"
 	"dbdb/kvstore/api"
 )
@@ -36,7 +37,7 @@ precondition fails, no key changes. The transaction takes effect at most once, e
 
 // txn sends standard input unchanged, so the node alone decides what a valid transaction is.
 func (inv *invocation) txn(ctx context.Context) error {
-	body, err := inv.readInput(ctx, "the transaction", api.MaxBodyBytes+1)
+	body, err := terminal.ReadInput(ctx, inv.Streams, "the transaction", api.MaxBodyBytes+1)
 	switch {
 	case err != nil:
 		return err

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"dbdb/cmd/dbdb/internal/cli"
 	"dbdb/kvstore/api"
 
 	"github.com/stretchr/testify/assert"
@@ -31,7 +32,7 @@ func TestTxnWithAFailedConditionNamesItsKeyAndChangesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := nodeWith(t, "a", "b")
 
-		stderr := n.pipeExits(exitCondition, moveAToB, "txn")
+		stderr := n.pipeExits(cli.ExitCondition, moveAToB, "txn")
 
 		assert.Equal(t, `dbdb: "b" exists, with index 5; nothing was done`+"\n", stderr)
 		assert.Equal(t, "a=1 b=1", n.values())
@@ -54,7 +55,7 @@ func TestTxnThatCannotBeRetriedHasAnUnknownOutcome(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		lossy := newNode(t).hidingPositions().losingFirstResponse(func() {})
 
-		stderr := lossy.pipeExits(exitUnknown, moveAToB, "txn")
+		stderr := lossy.pipeExits(cli.ExitUnknown, moveAToB, "txn")
 
 		assert.Contains(t, stderr, "may or may not")
 	})
