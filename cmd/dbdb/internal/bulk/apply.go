@@ -1,4 +1,4 @@
-package commands
+package bulk
 
 import (
 	"bytes"
@@ -8,50 +8,58 @@ import (
 	"net/http"
 	"slices"
 
-	"dbdb/cmd/dbdb/internal/backup"
 	"dbdb/httpapi/client"
 )
 
 // This file applies many operations, each of which requires its key to have a certain index. It serves the
-// conditional imports (conditional.go) and dbdb del --prefix.
+// conditional imports and dbdb del --prefix.
 //
-// One failed condition fails a whole batch. So applyBatches first looks up the keys of a batch, and sends only the
+// One failed condition fails a whole batch. So Apply first looks up the keys of a batch, and sends only the
 // operations whose condition holds. If a client changes one of their keys in between, it starts over with each half of
 // the batch. Sending the whole batch again could fail for as long as that client keeps writing.
 //
 // Only one batch is in flight at a time, so a failure leaves the outcome of at most one batch unknown.
 
-// conditionalOp is an operation of POST /apply, with its condition.
-type conditionalOp struct {
-	key     string
-	ifIndex uint64
-	encoded []byte
-	line    *backup.Line // the operation's source in an import, or nil
+// BatchBytes limits the size of a batch. Larger batches are hardly faster, and the log cannot split them.
+const BatchBytes = 100 << 10
+
+// Op is an operation of POST /apply, with its condition.
+type Op struct {
+	Key     string
+	IfIndex uint64
+	Encoded []byte
+	Line    int // the operation's line in an input file, or 0
 }
 
 // blame adds the operation's line, if it has one, to an error.
-func (o conditionalOp) blame(err error) error {
-	if o.line == nil {
+func (o Op) blame(err error) error {
+	if o.Line == 0 {
 		return err
 	}
-	return fmt.Errorf("line %d: %w", o.line.Number, err)
+	return fmt.Errorf("line %d: %w", o.Line, err)
 }
 
-// batchHandler is the part of a command that applyBatches calls. Each method gets at least one operation.
-type batchHandler interface {
-	// send applies the operations in one transaction.
-	send(ctx context.Context, ops []conditionalOp) error
-	// skip takes the operations whose condition has failed. existing has at least those of their keys that exist,
-	// without the values.
-	skip(ctx context.Context, ops []conditionalOp, existing map[string]client.Entry) error
+// Handler is the part of a command that Apply calls. Each method gets at least one key, and the keys are sorted.
+type Handler interface {
+	// Send applies a transaction, which has one operation for each of the keys.
+	Send(ctx context.Context, keys []string, transaction []byte) error
+	// Skip takes the keys whose condition has failed. existing has at least those of them that exist, without the
+	// values.
+	Skip(ctx context.Context, keys []string, existing map[string]client.Entry) error
 }
 
-// splitIntoBatches returns batches of at most batchBytes. A larger operation is a batch by itself.
-func splitIntoBatches(all []conditionalOp) (batches [][]conditionalOp) {
+// Apply passes each operation to the handler, to be sent or skipped. The operations must be sorted by their keys,
+// which must be distinct.
+func (c *Client) Apply(ctx context.Context, ops []Op, h Handler) error {
+	return c.applyBatches(ctx, h, splitIntoBatches(ops))
+}
+
+// splitIntoBatches returns batches of at most BatchBytes. A larger operation is a batch by itself.
+func splitIntoBatches(all []Op) (batches [][]Op) {
 	size := 0
 	for _, next := range all {
-		nextSize := len(next.encoded) + len(",")
-		if len(batches) == 0 || size+nextSize > batchBytes {
+		nextSize := len(next.Encoded) + len(",")
+		if len(batches) == 0 || size+nextSize > BatchBytes {
 			batches = append(batches, nil)
 			size = 0
 		}
@@ -64,17 +72,17 @@ func splitIntoBatches(all []conditionalOp) (batches [][]conditionalOp) {
 
 // applyBatches works through a queue of batches, each sorted by key. If some keys make a batch fail, its halves join
 // the queue.
-func (inv *invocation) applyBatches(ctx context.Context, h batchHandler, queue [][]conditionalOp) error {
+func (c *Client) applyBatches(ctx context.Context, h Handler, queue [][]Op) error {
 	for len(queue) > 0 {
 		batch := queue[0]
 		queue = queue[1:]
-		err := inv.applyBatch(ctx, h, batch)
+		err := c.applyBatch(ctx, h, batch)
 		isConflict := errors.Is(err, client.ErrConditionFailed)
-		halves := [][]conditionalOp{batch[:len(batch)/2], batch[len(batch)/2:]}
+		halves := [][]Op{batch[:len(batch)/2], batch[len(batch)/2:]}
 		switch {
 		case err == nil:
 		case isConflict && len(batch) == 1:
-			if err := inv.skipJustChanged(ctx, h, batch); err != nil {
+			if err := c.skipJustChanged(ctx, h, batch); err != nil {
 				return err
 			}
 		case isConflict:
@@ -102,55 +110,55 @@ func rejectsSomeKey(err error) bool {
 }
 
 // applyBatch looks up the keys of a batch, and sends the operations whose condition holds.
-func (inv *invocation) applyBatch(ctx context.Context, h batchHandler, batch []conditionalOp) error {
-	existing, err := inv.lookUp(ctx, keysOf(batch), false)
+func (c *Client) applyBatch(ctx context.Context, h Handler, batch []Op) error {
+	existing, err := c.LookUp(ctx, keysOf(batch), false)
 	if err != nil {
 		return err
 	}
-	var unchanged, changed []conditionalOp
+	var unchanged, changed []Op
 	for _, op := range batch {
-		if existing[op.key].Index == op.ifIndex { // A missing key has index 0.
+		if existing[op.Key].Index == op.IfIndex { // A missing key has index 0.
 			unchanged = append(unchanged, op)
 		} else {
 			changed = append(changed, op)
 		}
 	}
 	if len(unchanged) > 0 {
-		if err := h.send(ctx, unchanged); err != nil {
+		if err := h.Send(ctx, keysOf(unchanged), transaction(unchanged)); err != nil {
 			return err
 		}
 	}
 	if len(changed) == 0 {
 		return nil
 	}
-	return h.skip(ctx, changed, existing) // This comes last, because a batch that fails is tried again.
+	return h.Skip(ctx, keysOf(changed), existing) // This comes last, because a batch that fails is tried again.
 }
 
 // skipJustChanged skips a batch whose only key a client has changed since its lookup.
-func (inv *invocation) skipJustChanged(ctx context.Context, h batchHandler, batch []conditionalOp) error {
-	existing, err := inv.lookUp(ctx, keysOf(batch), false)
+func (c *Client) skipJustChanged(ctx context.Context, h Handler, batch []Op) error {
+	existing, err := c.LookUp(ctx, keysOf(batch), false)
 	if err != nil {
 		return err
 	}
-	return h.skip(ctx, batch, existing)
+	return h.Skip(ctx, keysOf(batch), existing)
 }
 
-func keysOf(ops []conditionalOp) (keys []string) {
+func keysOf(ops []Op) (keys []string) {
 	for _, op := range ops {
-		keys = append(keys, op.key)
+		keys = append(keys, op.Key)
 	}
 	return keys
 }
 
 // transaction returns the body of POST /apply. A single operation needs no list, and then a node's error does not
 // give it a number.
-func transaction(ops []conditionalOp) []byte {
+func transaction(ops []Op) []byte {
 	if len(ops) == 1 {
-		return ops[0].encoded
+		return ops[0].Encoded
 	}
 	var operations [][]byte
 	for _, op := range ops {
-		operations = append(operations, op.encoded)
+		operations = append(operations, op.Encoded)
 	}
 	return fmt.Appendf(nil, "[%s]", bytes.Join(operations, []byte(",")))
 }
