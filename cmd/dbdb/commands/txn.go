@@ -27,6 +27,7 @@ func txnCommand(inv *invocation) Command {
 
 const txnHelp = `A transaction is a JSON array of operations on distinct keys, as for POST /apply. "op" is "set", "del"
 or "check". A set has a "value", or a binary value in "base64", and may have a "ttl" in seconds.
+All keys and values together may have about 1 MiB.
 
 "if" requires the key to have that index, and 0 requires that the key does not exist. If one such
 precondition fails, no key changes. The transaction takes effect at most once, even if a node fails.

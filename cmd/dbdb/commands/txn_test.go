@@ -81,6 +81,18 @@ func TestTxnThatIsCutShortChangesNothing(t *testing.T) {
 	})
 }
 
+func TestTxnNamesWhatIsWrongWithItsInput(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodeWith(t, "a")
+		for input, cause := range map[string]string{"\ufeff" + moveAToB: "byte order mark", "[]": "no operations"} {
+			stderr := n.pipeExits(exitFailure, input, "txn")
+
+			assert.Contains(t, stderr, cause)
+			assert.Equal(t, "a=1", n.values())
+		}
+	})
+}
+
 func TestTxnMayBeAsLargeAsANodeAccepts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
