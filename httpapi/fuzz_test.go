@@ -59,6 +59,7 @@ func FuzzRequest(f *testing.F) {
 	f.Add("DELETE", "/v1/members/node2", "", "", []byte{})
 	f.Add("POST", "/v1/leader/transfer?to=node2", "", "", []byte{})
 	f.Add("POST", "/v1/leader/transfer", "", "", []byte(`{"to":"node2"}`))
+	f.Add("GET", "/v1/kv", "Accept", "application/vnd.dbdb.records", []byte{})
 	f.Add("GET", "/healthz", "", "", []byte{})
 	f.Add("GET", "/readyz?verbose", "Sec-Fetch-Site", "cross-site", []byte{})
 	f.Fuzz(func(t *testing.T, method, target, name, value string, body []byte) {
@@ -121,7 +122,7 @@ func requireValid(t *testing.T, resp *http.Response, body []byte) {
 		for line := range bytes.Lines(body) {
 			require.True(t, json.Valid(line))
 		}
-	case "application/octet-stream":
+	case "application/octet-stream", "application/vnd.dbdb.records":
 	default:
 		require.Contains(t, resp.Header.Get("Content-Type"), "text/plain")
 	}

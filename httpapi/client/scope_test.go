@@ -36,7 +36,7 @@ func TestWriteWithAPermissionForOneNameIsDeduplicated(t *testing.T) {
 
 func TestGetFallsBackToAScanOfOnlyItsKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := dialAsApp(t, withoutRawValues)
+		c := dialAsApp(t, dropAccept)
 
 		set(t, c, "app", "1")
 

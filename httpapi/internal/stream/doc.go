@@ -15,6 +15,7 @@
 //
 //   - sender.go: the shared state, and sharing the CPU with Raft.
 //   - scan.go: key ranges, scans and their pages.
+//   - records.go: the binary format in which the Go client receives a scan.
 //   - value.go: one value as the body of a response.
 //   - pieces.go: entries as JSON, and a cache of long lines.
 package stream

@@ -25,7 +25,7 @@ func newSender(t *testing.T) (*Sender, *fakenode.Node) {
 // ServeHTTP stands in for the handlers of package httpapi, so that a test can name a response by its URL.
 func (s *Sender) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	param := r.URL.Query().Get
-	q := &Query{Cluster: "3f2a0000", Since: param("since"), Values: true}
+	q := &Query{Cluster: "3f2a0000", Since: param("since"), Values: param("values") != "false", Records: param("records") == "true"}
 	q.Prefix = param("prefix") + param("key")
 	q.Exact = param("key") != ""
 	q.Limit, _ = strconv.Atoi(param("limit"))
@@ -45,6 +45,9 @@ func (s *Sender) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.Value(w, e)
 	}
 }
+
+// fullScans request all keys, in each format.
+var fullScans = []string{"/v1/kv", "/v1/kv?records=true"}
 
 // discard is a ResponseWriter that drops the answer.
 type discard struct{ header http.Header }

@@ -72,14 +72,16 @@ func outrunChangeBuffer(t *testing.T, f *fakenode.Node, key string) {
 func useUpBudget(t *testing.T, s *Sender) { require.True(t, s.reserved.TryAcquire(maxReservedBytes)) }
 
 func TestScanAllowsTenSecondsPerMiB(t *testing.T) {
-	for perMiB, fails := range map[time.Duration]bool{9 * time.Second: false, 11 * time.Second: true} {
-		synctest.Test(t, func(t *testing.T) {
-			s, f := newSender(t)
-			putKeys(t, f, 4, largestValue)
-			w := newReader(perMiB)
-			w.get(s, "/v1/kv")
-			assert.Equal(t, fails, w.failed, "%v per MiB", perMiB)
-		})
+	for _, target := range fullScans {
+		for perMiB, fails := range map[time.Duration]bool{9 * time.Second: false, 11 * time.Second: true} {
+			synctest.Test(t, func(t *testing.T) {
+				s, f := newSender(t)
+				putKeys(t, f, 4, largestValue)
+				w := newReader(perMiB)
+				w.get(s, target)
+				assert.Equal(t, fails, w.failed, "%s at %v per MiB", target, perMiB)
+			})
+		}
 	}
 }
 
@@ -126,7 +128,7 @@ func TestTricklingWatchEndsIfItPinsDroppedValues(t *testing.T) {
 }
 
 // largeResponses each send the key x.
-var largeResponses = []string{"/v1/kv/x", "/get?key=x", "/v1/kv?limit=1"}
+var largeResponses = []string{"/v1/kv/x", "/get?key=x", "/v1/kv?limit=1", "/v1/kv?limit=1&records=true"}
 
 func TestSlowResponseWithinTheBudgetOutlivesTheChangeBuffer(t *testing.T) {
 	for _, target := range largeResponses {

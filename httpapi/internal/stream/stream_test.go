@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"io"
+	"iter"
 	"net/http"
 	"net/http/httptest"
 	"runtime"
@@ -43,14 +44,28 @@ func TestReadersShareNoBuffer(t *testing.T) {
 // Otherwise it occupies one of two places, and a processor, until the last key.
 func TestScanStopsOnDisconnect(t *testing.T) {
 	s, _ := newSender(t)
-	out := s.newLines(&watching{ResponseRecorder: httptest.NewRecorder(), failed: io.ErrClosedPipe}, httptest.NewRequest("GET", "/v1/kv", nil), "")
-	read := 0
-	out.entries(func(yield func(kvstore.Entry) bool) {
-		for read < 10 && yield(kvstore.Entry{Key: "x", Value: strings.Repeat("v", pieceBytes)}) {
-			read++
-		}
-	}, true)
-	assert.Zero(t, read)
+	formats := map[string]func(*lines, iter.Seq[kvstore.Entry], bool){"JSON": (*lines).entries, "records": (*lines).records}
+	for format, sendAll := range formats {
+		out := s.newLines(&watching{ResponseRecorder: httptest.NewRecorder(), failed: io.ErrClosedPipe}, httptest.NewRequest("GET", "/v1/kv", nil), "")
+		read := 0
+		sendAll(out, func(yield func(kvstore.Entry) bool) {
+			for read < 10 && yield(kvstore.Entry{Key: "x", Value: strings.Repeat("v", pieceBytes)}) {
+				read++
+			}
+		}, true)
+		assert.Zero(t, read, format)
+	}
+}
+
+// A page drops its values when it is collected, but a scan that is larger than a page is not collected.
+func TestLargeScanOfRecordsCanOmitItsValues(t *testing.T) {
+	s, f := newSender(t)
+	putKeys(t, f, MaxPageKeys+1, "value")
+
+	body := send(s, "GET", "/v1/kv?records=true&values=false", "").Body.String()
+
+	assert.Contains(t, body, "10000")
+	assert.False(t, strings.Contains(body, "value"))
 }
 
 // Hundreds of readers would otherwise keep Raft waiting, each for as long as the scheduler allows.
@@ -66,9 +81,12 @@ func TestScanYieldsAfterEachFragment(t *testing.T) {
 			runtime.Gosched()
 		}
 	}()
-	s.ServeHTTP(&discard{http.Header{}}, httptest.NewRequest("GET", "/v1/kv", nil))
-	ended.Store(true)
-	assert.Greater(t, int(runs.Load()), 4*kvstore.MaxValueBytes/pieceBytes/2)
+	defer ended.Store(true)
+	for _, target := range fullScans {
+		runs.Store(0)
+		s.ServeHTTP(&discard{http.Header{}}, httptest.NewRequest("GET", target, nil))
+		assert.Greater(t, int(runs.Load()), 4*kvstore.MaxValueBytes/pieceBytes/2, target)
+	}
 }
 
 // FuzzStringIsEncodedLikeEncodingJSON encodes any string for a stream, and checks that the result agrees with
