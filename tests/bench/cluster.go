@@ -240,8 +240,8 @@ func (c *cluster) peakMemory() (float64, error) {
 	return slices.Max(kib) / 1024, nil
 }
 
-// bytesWritten is what a server has written to disk since its start, as the mean over all servers. The kernel counts
-// whole pages, so a page that is synced twice counts twice.
+// bytesWritten is the size of the writes to files that Linux has charged to a server since its start, as the mean over
+// all servers. README.md explains how that differs from what the disk receives.
 func (c *cluster) bytesWritten() (float64, error) {
 	written, err := c.procField("io", "write_bytes:")
 	return mean(written), err
