@@ -68,7 +68,7 @@ var ruleStatements = map[raft.Rule]Statement{
 
 	raft.RuleReadWaits:     {"raft/read.go", "startReadRound", "r.committedInTerm("},
 	raft.RuleReadRound:     {"raft/read.go", "confirmReads", "r.sendReadRound("},
-	raft.RuleReadConfirmed: {"raft/read.go", "finishReadRound", "r.releaseReads("},
+	raft.RuleReadConfirmed: {"raft/read.go", "finishReadRound", "r.effects.Reads = "},
 	raft.RuleReadAtOnce:    {"raft/read.go", "ReadIndexAtOnce", "return r.commitIndex"},
 }
 
