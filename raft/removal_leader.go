@@ -55,20 +55,6 @@ func (r *Raft) stepDownIfRemoved() {
 	r.becomeFollower(nobody)
 }
 
-// Contacts returns the servers to which this server may send requests. They are the members of its
-// configuration and, on the leader, a server whose removal is not committed yet.
-func (r *Raft) Contacts() Configuration {
-	c := r.Configuration()
-	// Add the servers that this leader is removing. committedInTerm excludes a removal that an
-	// earlier leader began: such a removal is committed by the time committedInTerm is true.
-	if r.state == Leader && r.committedInTerm() {
-		for _, m := range r.leaving() {
-			c = c.with(m)
-		}
-	}
-	return c
-}
-
 // leaving returns the members that the latest configuration removes. It returns nil once that
 // configuration is committed.
 func (r *Raft) leaving() []Member {
