@@ -34,13 +34,14 @@
 // These files hold the rest of the paper and the thesis:
 //
 //   - reads.go: linearizable reads (§8, thesis §6.4).
-//   - snapshots.go: when to take a snapshot (§7).
+//   - snapshots.go: taking a snapshot (§7, thesis §5.1.2).
 //   - installsnapshot.go: sending and receiving a snapshot (Figure 13).
 //   - membership.go: configuration changes (thesis chapter 4).
 //   - transfer.go: leadership transfer (thesis §3.10).
 //
 // These files hold defenses that the paper does not have:
 //
+//   - extrasnapshots.go: snapshots that save memory or disk space.
 //   - diskwait.go: disks that are slow or stop responding.
 //   - forged.go: messages with an impossibly high term.
 //   - version.go: commands that only a newer version can apply.
