@@ -40,8 +40,9 @@ type auditor struct {
 type openClaim struct {
 	server *node
 	rule   raft.Event
-	event  int    // see Contradiction.Event
-	truth  string // what the server does instead
+	before *memory // the server's state when it reported the rule, or nil
+	event  int     // see Contradiction.Event
+	truth  string  // what the server does instead
 }
 
 // attempt is a message or a snapshot that must pass a check before it is shown.
@@ -66,7 +67,7 @@ func (a *auditor) observe(n *node) {
 	a.moments[n] = append(a.moments[n], m)
 	for k := range a.open {
 		if c := &a.open[k]; c.server == n {
-			c.truth = truthOfRule(n, c.rule, m)
+			c.truth = truthOfRule(n, c.rule, c.before, m)
 		}
 	}
 	a.open = slices.DeleteFunc(a.open, func(c openClaim) bool { return c.truth == "" })
@@ -77,10 +78,7 @@ func (a *auditor) auditRule(n *node, e raft.Event) {
 	if a == nil || n.replica == nil { // The checker compares a starting server with its disk.
 		return
 	}
-	if m := n.readMemory(); m != nil && e.Rule == raft.RuleConfigRollback {
-		e.Of, _ = m.termAt(e.Index) // The rule omits the term, which tells the entry from its replacement.
-	}
-	a.open = append(a.open, openClaim{server: n, rule: e, event: a.shown})
+	a.open = append(a.open, openClaim{server: n, rule: e, before: n.readMemory(), event: a.shown})
 	a.observe(n)
 }
 

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"testing"
 
 	"dbdb/raft"
@@ -41,6 +42,32 @@ func TestAuditCorrectsARuleThatWasNotFollowed(t *testing.T) {
 
 	require.Len(t, s.Contradictions(), 1)
 	assert.Equal(t, "still leads", s.Contradictions()[0].Text)
+}
+
+func TestAuditCorrectsADeletionThatHasNotHappened(t *testing.T) {
+	s, _ := auditedLeader(t)
+	follower := s.node(2)
+	deletesEntry2 := raft.Event{Rule: raft.RuleTruncate, State: raft.Follower, Term: 2, Index: 2, Of: 2}
+
+	s.do(func() { follower.handleInput(func() { follower.onTransition(deletesEntry2) }) })
+
+	require.Len(t, s.Contradictions(), 1)
+	assert.Equal(t, "still has the entry 2@2", s.Contradictions()[0].Text)
+}
+
+func TestEntryThatIsAppendedAgainCountsAsDeleted(t *testing.T) {
+	_, leader := auditedLeader(t)
+	before := leader.readMemory()
+	after := *before
+	after.entries = slices.Clone(before.entries) // After a deletion, the core appends to a new array.
+
+	for _, e := range []raft.Event{
+		{Rule: raft.RuleTruncate, Index: 1, Of: 1},
+		{Rule: raft.RuleConfigRollback, Index: 1},
+	} {
+		assert.Empty(t, truthOfRule(leader, e, before, &after), e.Rule)
+		assert.NotEmpty(t, truthOfRule(leader, e, before, before), e.Rule)
+	}
 }
 
 func TestAuditCorrectsAFalseMessage(t *testing.T) {

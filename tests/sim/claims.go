@@ -38,13 +38,13 @@ func (m *memory) unlessVotedFor(candidate raft.NodeID) string {
 	return unless(m.VotedFor == candidate, "has votedFor %s", voteText(m.VotedFor))
 }
 
-// truthOfRule tests the phrase of a rule in rulePhrases, for server n in the state m. The rules that
-// are missing here only tell of an input or of a reply.
+// truthOfRule tests the phrase of a rule in rulePhrases, for server n in the state m. The server
+// reported the rule in the state before. The rules that are missing here only tell of an input or of a reply.
 //
 // The event's field Term is the server's own term. Its field Of is the term that the rule is about,
 // which is usually that of the entry at Index, or of the request.
-func truthOfRule(n *node, e raft.Event, m *memory) string {
-	return cmp.Or(truthOfRole(e, m), truthOfLog(e, m), truthOfMembers(e, m), truthOfFollower(n, e, m))
+func truthOfRule(n *node, e raft.Event, before, m *memory) string {
+	return cmp.Or(truthOfRole(e, m), truthOfLog(e, before, m), truthOfMembers(e, before, m), truthOfFollower(n, e, m))
 }
 
 // truthOfRole tests the rules that change a server's term, role or vote, or that depend on them.
@@ -91,7 +91,7 @@ func truthOfRefusal(e raft.Event, m *memory) string {
 }
 
 // truthOfLog tests the rules about a server's entries, commitIndex and snapshot.
-func truthOfLog(e raft.Event, m *memory) string {
+func truthOfLog(e raft.Event, before, m *memory) string {
 	term, isKnown := m.termAt(e.Index)
 	hasEntry := isKnown && term == e.Of
 	switch e.Rule {
@@ -100,7 +100,7 @@ func truthOfLog(e raft.Event, m *memory) string {
 	case raft.RuleAppendMismatch:
 		return unless(!hasEntry, "refuses %s, while it %s", e.Peer, m.describeIndex(e.Index))
 	case raft.RuleTruncate:
-		return unless(!hasEntry, "still %s", m.describeIndex(e.Index))
+		return unless(!m.hasKept(e.Index, before), "still %s", m.describeIndex(e.Index))
 	case raft.RuleCommit, raft.RuleFollowCommit:
 		return unless(m.CommitIndex >= e.Index, "has committed only up to %d", m.CommitIndex)
 	case raft.RuleReadWaits:
@@ -118,14 +118,14 @@ func truthOfLog(e raft.Event, m *memory) string {
 }
 
 // truthOfMembers tests the rules about the configuration that a server uses.
-func truthOfMembers(e raft.Event, m *memory) string {
+func truthOfMembers(e raft.Event, before, m *memory) string {
 	_, isMember := m.Configuration.Member(e.Peer)
 	switch e.Rule {
 	case raft.RuleConfigAppend:
 		return unless(m.ConfigurationIndex >= e.Index, "still uses the configuration at %d", m.ConfigurationIndex)
 	case raft.RuleConfigRollback:
 		// The leader's entry at that index may be a configuration too.
-		isReplaced := m.hasConfigurationAt(e.Index) && !m.mayHave(e.Index, e.Of)
+		isReplaced := m.hasConfigurationAt(e.Index) && !m.hasKept(e.Index, before)
 		return unless(m.ConfigurationIndex != e.Index || isReplaced, "still uses the configuration at %d", e.Index)
 	case raft.RuleCaughtUp:
 		return unless(m.Configuration.IsVoter(e.Peer), "leaves %s without a vote", e.Peer)

@@ -40,11 +40,26 @@ func (n *node) readMemory() (m *memory) {
 	}
 }
 
+// entryAt returns the place of entry i in the server's memory, or nil if the log is too short, or has discarded the entry.
+func (m *memory) entryAt(i raft.Index) *raft.Entry {
+	firstIndex := m.LastIndex + 1 - raft.Index(len(m.entries))
+	if i < firstIndex || i > m.LastIndex {
+		return nil
+	}
+	return &m.entries[i-firstIndex]
+}
+
+// hasKept reports whether entry i has stayed in the log since an earlier state, which may be nil. An entry that was
+// deleted and appended again has not. It is in another place, because the core never overwrites an entry.
+func (m *memory) hasKept(i raft.Index, earlier *memory) bool {
+	entry := m.entryAt(i)
+	return entry != nil && earlier != nil && entry == earlier.entryAt(i)
+}
+
 // termAt returns the term of entry i. It returns false if the log is too short, or has discarded the entry.
 func (m *memory) termAt(i raft.Index) (term raft.Term, isKnown bool) {
-	firstIndex := m.LastIndex + 1 - raft.Index(len(m.entries))
-	if i >= firstIndex && i <= m.LastIndex {
-		return m.entries[i-firstIndex].Term, true
+	if entry := m.entryAt(i); entry != nil {
+		return entry.Term, true
 	}
 	if i == m.snapshot.Index {
 		return m.snapshot.Term, true
