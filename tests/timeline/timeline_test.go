@@ -40,7 +40,7 @@ var scenarios = []scenario{
 // debugger may pause it for any length of time.
 func TestTimeline(t *testing.T) {
 	var out io.Writer = os.Stdout
-	if flag.Lookup("test.run").Value.String() == "" {
+	if !strings.Contains(flag.Lookup("test.run").Value.String(), "Timeline") {
 		out = io.Discard // The timelines would bury the failure of another test.
 	}
 	for _, scenario := range scenarios {

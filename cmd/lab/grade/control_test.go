@@ -22,7 +22,7 @@ var controlsFlag = flag.Bool("controls", false, "test the controls, each of whic
 // newCorrectStudent skips the test without -controls.
 func newCorrectStudent(t *testing.T) string {
 	if !*controlsFlag {
-		t.Skip("needs -controls")
+		t.Skip("needs -run . -controls")
 	}
 	return newStudent(t, ownFiles...)
 }

@@ -98,7 +98,7 @@ func TestJudgeOnScriptsAroundMini(t *testing.T) {
 // their files. Parallel tests cannot use t.Chdir.
 func prepareMutants(t *testing.T) {
 	if !*judgesMutants {
-		t.Skip("needs -mutants")
+		t.Skip("needs -run . -mutants")
 	}
 	require.NoError(t, os.Chdir("../../.."))
 	t.Cleanup(func() { require.NoError(t, os.Chdir("tests/partition/judge")) })
