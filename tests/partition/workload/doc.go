@@ -47,7 +47,7 @@
 //
 // # Adding a guarantee
 //
-//  1. In tests/partition/history/guarantees.go, add a constant for its name, and a row with its promise.
+//  1. In tests/partition/history/guarantees.go, add a constant whose comment states it, and a row with its summary.
 //  2. Write a function that gets a [run.Env], and add it to [All]. The comment of package run lists what an Env offers.
 //     Use keys of your own, because the model expects to see every write under "app/". The workload runs in every
 //     seed, unless you list it in cluster.OptionalWorkloads, which also lets shrinking leave it out. Give each
@@ -55,5 +55,5 @@
 //  3. Run it: make partition FLAGS='-backend virtual -seeds 10'
 //  4. Write a mutant that breaks the guarantee, as tests/mutants/catalog/NAME.mutant. Its line "Guarantee:" names the
 //     guarantee, as in newest-waiter-gets-the-lock.mutant. See your checker fail: make mutants M=NAME
-//  5. Add the guarantee to the list in tests/README.md.
+//  5. Add the guarantee to the table in tests/README.md.
 package workload
