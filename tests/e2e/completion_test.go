@@ -44,7 +44,7 @@ func TestZshAndFishCompleteFilesIfDbdbSuggestsNothing(t *testing.T) {
 	t.Parallel()
 	for name, completer := range completers {
 		t.Run(name, func(t *testing.T) {
-			needsProgram(t, name)
+			testkit.NeedsProgram(t, name)
 			s := newSingleNode(t)
 			home := t.TempDir()
 			testkit.WriteFile(t, filepath.Join(s.dir, "exported.jsonl"), "")

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/assert"
 )
 
@@ -13,7 +15,7 @@ import (
 // isShownAs ignores them.
 func TestExamplesOfTheDatabasesDesign(t *testing.T) {
 	t.Parallel()
-	needsProgram(t, "curl")
+	testkit.NeedsProgram(t, "curl")
 	const page = "../../kvstore/DESIGN.md"
 	r := newReader(t)
 	start := scripts(t, page, "From a log to a database")[0]

@@ -79,7 +79,7 @@ func TestThreeHostsTurnOnHTTPSAndBackUpFromCron(t *testing.T) {
 	if version, _ := exec.Command("openssl", "version").Output(); !regexp.MustCompile(`^OpenSSL [3-9]`).Match(version) {
 		t.Skip("needs OpenSSL 3")
 	}
-	needsProgram(t, "curl")
+	testkit.NeedsProgram(t, "curl")
 	r := bootstrapThreeHosts(t)
 	r.run("dbdb set before plain")
 	for _, s := range r.nodes {

@@ -43,8 +43,8 @@ func TestLockOfTheManual(t *testing.T) {
 
 func TestFencingTokenRejectsAHolderThatHasPaused(t *testing.T) {
 	t.Parallel()
-	needsProgram(t, "curl")
-	needsProgram(t, "jq")
+	testkit.NeedsProgram(t, "curl")
+	testkit.NeedsProgram(t, "jq")
 	r := newReader(t)
 	r.startNode(usualNode1).ready()
 	job := scripts(t, recipesPage, "Fencing tokens")[0]

@@ -40,7 +40,7 @@ func nginxUnderPath(t *testing.T, port int, servers []*server) string {
 
 // startProxy runs a configuration block that serves the nodes under path, and returns that URL.
 func startProxy(t *testing.T, name, around, block string, port int, path string, servers []*server) string {
-	needsProgram(t, name)
+	testkit.NeedsProgram(t, name)
 	dir := t.TempDir()
 	conf := strings.NewReplacer("listen 80", fmt.Sprintf("listen 127.0.0.1:%d", port), "bind :80", fmt.Sprintf("bind 127.0.0.1:%d", port)).Replace(block)
 	for k, s := range servers {

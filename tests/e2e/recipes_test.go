@@ -63,8 +63,8 @@ func withoutOutput(block string) string {
 // The recipes run without set -e and pipefail, as in a reader's shell.
 func TestShellRecipesFailAgainstADeadNode(t *testing.T) {
 	t.Parallel()
-	needsProgram(t, "curl")
-	needsProgram(t, "jq")
+	testkit.NeedsProgram(t, "curl")
+	testkit.NeedsProgram(t, "jq")
 	recipes := shellRecipes(t)
 	require.Greater(t, len(recipes), 15)
 	for _, recipe := range recipes {
@@ -93,7 +93,7 @@ func TestShellRecipesFailAgainstADeadNode(t *testing.T) {
 // By itself, curl -f takes a redirect for success.
 func TestBackupWithCurlFailsAtASignInRedirect(t *testing.T) {
 	t.Parallel()
-	needsProgram(t, "curl")
+	testkit.NeedsProgram(t, "curl")
 	proxy := httptest.NewServer(http.RedirectHandler("/sign-in", http.StatusFound))
 	defer proxy.Close()
 	recipe := regexp.MustCompile("`(curl [^`]*\\.jsonl)`").FindStringSubmatch(testkit.ReadFile(t, backupPage))
@@ -112,7 +112,7 @@ func TestBackupWithCurlFailsAtASignInRedirect(t *testing.T) {
 // moveKey runs the recipe that moves user/1 to user/2 after the setup. It returns the recipe's exit code, and all keys
 // without their indexes.
 func moveKey(t *testing.T, s *server, setup string) (code int, keys string) {
-	needsProgram(t, "jq")
+	testkit.NeedsProgram(t, "jq")
 	testkit.Run(t, s.script("dbdb del --prefix user/ && "+setup))
 	move := s.script(scripts(t, recipesPage, "Change several keys together")[0])
 	_ = move.Run()

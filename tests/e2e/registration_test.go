@@ -28,8 +28,8 @@ type registration struct {
 
 // register runs the script with another TTL. Its first node is down.
 func register(t *testing.T, s *server, ttl string) *registration {
-	needsProgram(t, "jq")
-	needsProgram(t, "curl")
+	testkit.NeedsProgram(t, "jq")
+	testkit.NeedsProgram(t, "curl")
 	text := testkit.ReadFile(t, recipesPage)
 	script := regexp.MustCompile(`(?ms)^#!/bin/bash$.*?^exec ./server$`).FindString(text)
 	require.NotEmpty(t, script, "%s has no script that ends with exec ./server", recipesPage)

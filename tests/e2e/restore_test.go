@@ -3,6 +3,8 @@ package e2e
 import (
 	"testing"
 
+	"dbdb/tests/testkit"
+
 	"github.com/stretchr/testify/assert"
 )
 
@@ -32,7 +34,7 @@ func TestRestoreOfDeletedKeysKeepsLaterWrites(t *testing.T) {
 // The other key's value looks like the lines that grep selects.
 func TestRestoreOfOnePrefixLeavesOtherKeysDeleted(t *testing.T) {
 	t.Parallel()
-	needsProgram(t, "jq")
+	testkit.NeedsProgram(t, "jq")
 	r, node1 := newBackedUpNode(t)
 	r.run(`dbdb set other '{"key":"user/9","since":1}'; dbdb export --to all.jsonl; dbdb del other; dbdb del user/2`)
 
@@ -53,7 +55,7 @@ func TestRestoreOfChangedKeysKeepsNewKeys(t *testing.T) {
 
 func TestCutBackupIsRefusedAndAnEditedOneIsImported(t *testing.T) {
 	t.Parallel()
-	needsProgram(t, "jq")
+	testkit.NeedsProgram(t, "jq")
 	r, node1 := newBackedUpNode(t)
 	r.run("dbdb del --prefix user/")
 	steps := shellExamples(t, backupPage, "Damaged and edited backups")

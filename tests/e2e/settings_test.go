@@ -15,6 +15,7 @@ import (
 // The README tells its reader to export DBDB_DATA_DIR, and the reader may then run the tests in that terminal.
 // Many companies also set http_proxy.
 func TestTestsIgnoreTheUsersSettings(t *testing.T) {
+	testkit.NeedsProgram(t, "curl")
 	readSources()
 	usersData := filepath.Join(t.TempDir(), "data")
 	tests := exec.Command(os.Args[0], "-test.short", "-test.v", "-test.run=^TestReadmeWalkthrough$")
