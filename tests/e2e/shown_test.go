@@ -24,7 +24,7 @@ var (
 	logIndex = regexp.MustCompile(`\b((?:index|entry|token)(?:":| ))(\d+)`)
 	// finalError matches an output that ends with an error, or with an import's advice after it. Earlier lines with
 	// that prefix only report progress.
-	finalError = regexp.MustCompile(`(?m)^(dbdb|curl): .*\n(Nothing was stored\. .*\n)?\z`)
+	finalError = regexp.MustCompile(`(?m)^(dbdb|curl): .*\n(Nothing was stored\. .*\n(To salvage .*\n)?)?\z`)
 
 	// varying matches what differs between two runs of the same commands.
 	varying = []struct {
