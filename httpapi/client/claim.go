@@ -31,7 +31,7 @@ type claim struct {
 	index   uint64 // 0 while the client does not own the key
 	cluster string
 
-	onOtherCluster func(error) // is optional; see call
+	onOtherCluster func(error) // If set, it learns early that a renewal finds only another cluster.
 }
 
 // validateClaim rejects invalid arguments before the caller waits for the key.
